@@ -182,7 +182,6 @@ fn a_mistake_in_the_setup_gets_its_own_hint() {
     for (server, test, hint) in [
         ("sleep 999", "true", "must flush"),
         ("echo No module named redis; false", "true", "missing module"),
-        ("echo up; sleep 999", "echo Connection refused; false", "`localhost`"),
     ] {
         let file = format!(
             "version = 2\n[host.a]\nrun = \"sh -c '{server}'\"\nready.log = 'up'\n\

@@ -14,7 +14,9 @@ use std::time::Duration;
 
 use crate::error::{StartError, StepError};
 use crate::machine::SyncMode;
-use crate::net::{Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent};
+use crate::net::{
+    Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, ServedPorts, SocketEvent,
+};
 use crate::outcome::{Counters, Notice, Output, StuckThread};
 use crate::program::Program;
 
@@ -126,6 +128,10 @@ impl Tree {
     /// A hosted program has no sockets.
     pub(crate) fn take_socket_events(&mut self) -> Vec<SocketEvent> {
         Vec::new()
+    }
+
+    pub(crate) fn served_ports(&self) -> ServedPorts {
+        ServedPorts::new()
     }
 
     pub(crate) fn listeners(&self) -> Vec<SocketAddrV4> {

@@ -35,6 +35,7 @@
 //! A [`Notice::UnsupportedCall`](crate::Notice::UnsupportedCall) names anything else that the
 //! program tries, such as urgent data or a raw socket.
 
+use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Duration;
 
@@ -48,13 +49,21 @@ pub struct Network {
     pub(crate) address: Ipv4Addr,
     pub(crate) host_name: String,
     pub(crate) hosts: Vec<(String, Ipv4Addr)>,
+    pub(crate) is_container: bool,
+    pub(crate) forwards_localhost: bool,
 }
 
 impl Network {
     /// Creates the network of a machine that can reach only itself. Host names are truncated to the
     /// kernel's limit of 64 bytes.
     pub fn new(address: Ipv4Addr, host_name: impl Into<String>) -> Network {
-        Network { address, host_name: host_name.into(), hosts: Vec::new() }
+        Network {
+            address,
+            host_name: host_name.into(),
+            hosts: Vec::new(),
+            is_container: false,
+            forwards_localhost: false,
+        }
     }
 
     /// Adds a reachable host, and lists it in `/etc/hosts`. An address may have several names.
@@ -63,7 +72,37 @@ impl Network {
         self.hosts.push((name.into(), address));
         self
     }
+
+    /// Makes the network resemble that of a container. The machine gets IPv6 sockets, all of
+    /// `127.0.0.0/8`, routes, and a name server. Traffic between machines remains IPv4.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn container(mut self) -> Network {
+        self.is_container = true;
+        self
+    }
+
+    /// Passes traffic for `localhost` to the caller, unless the machine serves that port itself.
+    /// The caller sees the destination `127.0.0.1`, and must use it as the source of replies.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn forward_localhost(mut self) -> Network {
+        self.forwards_localhost = true;
+        self
+    }
 }
+
+/// A port on which a program has listened, or to which it has bound a UDP socket.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Port {
+    Tcp(u16),
+    Udp(u16),
+}
+
+/// The ports that a program has served, each with whether other machines could reach it.
+#[doc(hidden)]
+pub type ServedPorts = BTreeMap<Port, bool>;
 
 /// One end of a connection. Each [`Process`](crate::Process) numbers its own, and never reuses a
 /// number.

@@ -7,7 +7,9 @@ use std::time::Duration;
 
 use crate::error::{StartError, StepError};
 use crate::machine::SyncMode;
-use crate::net::{Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent};
+use crate::net::{
+    Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, ServedPorts, SocketEvent,
+};
 use crate::outcome::{Counters, Notice, Output, StuckThread};
 use crate::program::Program;
 
@@ -43,6 +45,10 @@ impl Tree {
     }
 
     pub(crate) fn take_socket_events(&mut self) -> Vec<SocketEvent> {
+        match self.never {}
+    }
+
+    pub(crate) fn served_ports(&self) -> ServedPorts {
         match self.never {}
     }
 

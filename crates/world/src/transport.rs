@@ -5,7 +5,7 @@
 //! not the packets: each direction of a connection is a queue, whose first segment waits until the
 //! network's rules let it pass.
 //!
-//! - `machines`: addresses and host names.
+//! - `machines`: addresses and host names; `localhost`: the ports that are published to a test.
 //! - `stream`: the state of one connection.
 //! - `sending`: turns a program's calls into segments; `transit`: when a segment passes;
 //!   `receiving`: hands segments to sockets.
@@ -14,6 +14,7 @@
 
 mod datagrams;
 mod failures;
+mod localhost;
 mod machines;
 mod receiving;
 mod sending;
@@ -28,12 +29,14 @@ use glomers_lockstep::net::ConnectionId;
 use glomers_node::{NodeId, Random, Time};
 
 use self::datagrams::Datagrams;
+use self::localhost::Localhost;
 use self::machines::Machines;
 pub use self::machines::{MAX_TCP_NODES, client_name, machine_of_client, node_address};
 use self::stream::{EndState, Stream};
 use crate::connection::{ConnectionEvent, Side};
 use crate::host::Host;
 use crate::ids::HostIndex;
+use crate::machine::MachineModel;
 use crate::network::Network;
 use crate::records::Records;
 
@@ -51,12 +54,18 @@ pub struct TcpOptions {
     pub splits_data: bool,
     /// Whether the traffic of the machines' clients bypasses the network's rules.
     pub exempts_clients: bool,
+    /// The node for which `localhost` leads to the other nodes' ports, unless it serves the port.
+    #[doc(hidden)]
+    pub test: Option<NodeId>,
+    /// The nodes that `localhost` prefers, in this order, if several serve a port.
+    #[doc(hidden)]
+    pub localhost: Vec<NodeId>,
 }
 
 impl TcpOptions {
     /// Options for these nodes, with splitting, and without rules for clients.
     pub fn new(nodes: Vec<NodeId>) -> Self {
-        Self { nodes, splits_data: true, exempts_clients: true }
+        Self { nodes, splits_data: true, exempts_clients: true, test: None, localhost: Vec::new() }
     }
 }
 
@@ -64,6 +73,7 @@ impl TcpOptions {
 #[derive(Debug)]
 pub(crate) struct Transport {
     pub(crate) machines: Machines,
+    pub(crate) localhost: Localhost,
     /// The connections that have a socket at one end at least, by number.
     streams: BTreeMap<u64, Box<Stream>>,
     next_number: u64,
@@ -111,10 +121,16 @@ pub(crate) struct Stack<'a> {
 }
 
 impl Transport {
-    pub(crate) fn new(options: &TcpOptions, mut split_random: Random) -> Self {
+    pub(crate) fn new(options: &TcpOptions, model: MachineModel, mut split_random: Random) -> Self {
         let chosen = split_random.choose(&SPLIT_PROBABILITIES).filter(|_| options.splits_data);
         Self {
-            machines: Machines::new(&options.nodes, options.exempts_clients),
+            machines: Machines::new(
+                &options.nodes,
+                options.exempts_clients,
+                model,
+                options.test.as_ref(),
+            ),
+            localhost: Localhost::new(options.localhost.clone()),
             streams: BTreeMap::new(),
             next_number: 0,
             sockets: BTreeMap::new(),

@@ -6,14 +6,18 @@
 //! other end, and keeps the state that TCP or UDP would have. A socket is identified by its inode.
 //!
 //! - `wire`: the Unix sockets, and how they are made to look like TCP sockets;
+//! - `address`: how IPv4 and IPv6 addresses relate;
 //! - `options`: socket options;
 //! - `socket`: the state of one socket and of one connection;
 //! - `udp`: the state of a UDP socket, and the Unix socket that replaces it;
 //! - `stack`: all sockets of a machine, and the operations on them;
-//! - `host_files`, `interfaces`: what the program learns about its host.
+//! - `host_files`, `interfaces`, `netlink`, `dns`: what the program learns about the hosts.
 
+pub(super) mod address;
+mod dns;
 pub(super) mod host_files;
 pub(super) mod interfaces;
+pub(super) mod netlink;
 pub(super) mod options;
 pub(super) mod socket;
 pub(super) mod stack;

@@ -3,7 +3,9 @@
 use std::net::SocketAddrV4;
 
 use super::Process;
-use crate::net::{Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent};
+use crate::net::{
+    Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, ServedPorts, SocketEvent,
+};
 
 /// The sockets of a program that has a [network](crate::net).
 ///
@@ -21,8 +23,16 @@ impl Process {
 
     /// The addresses on which the program listens for TCP connections, in ascending order. There
     /// are none once it has ended. The cost is linear in the number of its sockets.
+    ///
+    /// A listener for IPv6 alone is reachable only through loopback, and appears as `127.0.0.1`.
     pub fn listeners(&self) -> Vec<SocketAddrV4> {
         self.tree.listeners()
+    }
+
+    /// Every port that the program has served so far, even if it has ended.
+    #[doc(hidden)]
+    pub fn served_ports(&self) -> ServedPorts {
+        self.tree.served_ports()
     }
 
     /// Adds a connection from `remote` to the backlog of the socket that listens on `local`. This

@@ -15,7 +15,7 @@ use glomers_world::{Connection, ConnectionEvent, DatagramEvent, ResetCause, Side
 
 use super::requests::is_encrypted;
 use crate::plan::{Kind, Plan};
-use crate::workloads::test_program::Requests;
+use crate::workloads::test_program::{CLOSED_PORT, Requests};
 
 /// A test that waits less than this expected no reply, as after its farewell to a database.
 const MIN_WAIT: Duration = Duration::from_millis(20);
@@ -90,7 +90,8 @@ impl Contact {
 
     /// Processes an entry of the history. To a failed execution, it adds what happened to its
     /// requests.
-    pub(super) fn observe(&mut self, now: Time, entry: &mut Operation) {
+    pub(super) fn observe(&mut self, world: &World, entry: &mut Operation) {
+        let now = world.now();
         let State { links, last_failure, last_answer, .. } = &mut *self.state.borrow_mut();
         if !entry.is_client() {
             // A kill closes sockets as their program would.
@@ -107,6 +108,11 @@ impl Contact {
                 Some(_) => Requests::SomeFailed,
             };
             entry.extra.extend((!entry.is_ok()).then(|| requests.to_entry()));
+            let refusal =
+                world.last_localhost_refusal().filter(|(at, _)| *at >= start && !entry.is_ok());
+            entry
+                .extra
+                .extend(refusal.map(|(_, port)| (CLOSED_PORT.into(), u64::from(port).into())));
             links.retain(|_, _| !self.starts.is_empty());
         }
     }

@@ -464,7 +464,7 @@ impl<'a> Runner<'a> {
         operation.time_ns = self.elapsed().as_ns();
         self.next_index += 1;
         if let Some(contact) = self.contact.as_mut().filter(|_| self.plan.revision >= 5) {
-            contact.observe(self.world.now(), operation);
+            contact.observe(&self.world, operation);
         }
         self.record.clear();
         operation_record::encode(operation, &mut self.record);

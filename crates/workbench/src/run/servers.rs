@@ -38,7 +38,7 @@ pub use self::preparation::{PrepareError, prepare, prepare_at};
 pub(crate) use self::readiness::{Progress, Readiness};
 use crate::plan::ClusterFile;
 use crate::plan::cluster_file::TEST;
-use crate::plan::cluster_file::definition::{Definition, RUN};
+use crate::plan::cluster_file::definition::{Definition, Driver, RUN};
 use crate::plan::cluster_file::template::Scope;
 use crate::plan::document::Mistake;
 
@@ -141,7 +141,21 @@ impl Servers {
 
     fn scope(&self, index: usize) -> Scope<'_> {
         let role = &self.definition.role_of(index).hosts;
-        Scope { nodes: &self.hosts, index, role, here: self.file.directory() }
+        Scope {
+            nodes: &self.hosts,
+            index,
+            role,
+            here: self.file.directory(),
+            machine: self.definition.machine,
+        }
+    }
+
+    /// The hosts that the test's `localhost` prefers. `None` if there is no test.
+    pub(crate) fn localhost(&self) -> Option<&[NodeId]> {
+        match &self.definition.driver {
+            Driver::Test(options) => Some(&options.localhost),
+            Driver::Clients(_) => None,
+        }
     }
 
     fn client_command(&self, index: usize) -> Result<Option<ServerCommand>, Mistake> {

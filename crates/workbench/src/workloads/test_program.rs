@@ -15,7 +15,7 @@ use glomers_node::Time;
 pub(crate) use self::blame::Requests;
 use self::blame::{ALLOWED_TO_FAIL, LISTED, RETRIED};
 use self::checker::Executions;
-pub(crate) use self::checker::{ALLOWED_FAILURES, grouped_messages, outcome};
+pub(crate) use self::checker::{ALLOWED_FAILURES, CLOSED_PORT, grouped_messages, outcome};
 use super::prelude::*;
 use crate::plan::PlannedOperation;
 use crate::plan::cluster_file::TEST;

@@ -1,5 +1,6 @@
 //! UDP. Each datagram travels on its own, so the rules act on it as they do on a message.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
@@ -55,10 +56,10 @@ struct Sent {
 
 impl Stack<'_> {
     /// Sends a datagram of a host's program.
-    pub(super) fn send_datagram(&mut self, host: HostIndex, packet: net::Datagram) {
+    pub(super) fn send_datagram(&mut self, host: HostIndex, mut packet: net::Datagram) {
+        let to = self.address_datagram(host, &mut packet);
         let machines = &self.transport.machines;
-        let ends = machines.running(host).zip(machines.at(*packet.destination.ip()));
-        let Some((from, to)) = ends else { return };
+        let Some((from, to)) = machines.running(host).zip(to) else { return };
         self.records.payload(&Payload {
             time: self.now,
             src: &machines[from].name,
@@ -100,6 +101,7 @@ impl Stack<'_> {
             Leg::Refusal => {
                 if self.network.judge(self.now, sent.route().reversed()).dropped.is_none() {
                     let net::Datagram { source, destination, .. } = sent.packet;
+                    let destination = self.transport.localhost.alias(source, destination);
                     self.with_machine(sent.from, |it| it.refuse_datagram(source, destination));
                 }
             }
@@ -133,7 +135,12 @@ impl Stack<'_> {
         if self.transport.machines[sent.to].is_off {
             return self.record_datagram(sent, DatagramEvent::Dropped(DropReason::DeadHost));
         }
-        match self.with_machine(sent.to, |process| process.deliver_datagram(&sent.packet)) {
+        let mut packet = Cow::Borrowed(&sent.packet);
+        let source = self.transport.localhost.alias(packet.destination, packet.source);
+        if source != packet.source {
+            packet.to_mut().source = source;
+        }
+        match self.with_machine(sent.to, |process| process.deliver_datagram(&packet)) {
             Some(Ok(())) => self.record_datagram(sent, DatagramEvent::Delivered),
             // A machine without a process still answers.
             Some(Err(DatagramError::Refused)) | None => {

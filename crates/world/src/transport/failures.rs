@@ -45,8 +45,9 @@ impl Stack<'_> {
                 stack.abort(stream, side, ResetCause::HostEnded(side));
             }
         });
+        let served_ports = self.served_ports(index);
         let machine = &mut self.transport.machines[index];
-        (machine.host, machine.is_off) = (None, is_off);
+        (machine.host, machine.is_off, machine.served_ports) = (None, is_off, served_ports);
     }
 
     /// Applies `change` to each connection that has an end on this machine.

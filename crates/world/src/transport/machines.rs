@@ -3,10 +3,11 @@
 use std::net::Ipv4Addr;
 use std::ops::{Index, IndexMut};
 
-use glomers_lockstep::net::Network;
+use glomers_lockstep::net::{Network, ServedPorts};
 use glomers_node::NodeId;
 
 use crate::ids::HostIndex;
+use crate::machine::MachineModel;
 
 /// How many nodes can have an address.
 pub const MAX_TCP_NODES: usize = 255;
@@ -17,8 +18,18 @@ const CLIENT_SUBNET: u8 = 2;
 
 /// The address of the node with this index: `127.0.1.index`. Its client has `127.0.2.index`.
 /// `None` from [`MAX_TCP_NODES`] on.
+///
+/// In a [container](MachineModel::Container), the first node is `10.77.1.1` instead.
 pub fn node_address(index: usize) -> Option<Ipv4Addr> {
-    address(NODE_SUBNET, index)
+    MachineModel::Private.address(index)
+}
+
+impl MachineModel {
+    /// The address of the node with this index. `None` from [`MAX_TCP_NODES`] on.
+    #[doc(hidden)]
+    pub fn address(self, index: usize) -> Option<Ipv4Addr> {
+        address(self, NODE_SUBNET, index)
+    }
 }
 
 /// The name of the host on which a machine's client runs: `n0-client`.
@@ -31,17 +42,24 @@ pub fn machine_of_client(client: &NodeId) -> Option<NodeId> {
     client.as_str().strip_suffix(CLIENT_SUFFIX).map(NodeId::from)
 }
 
-/// Loopback addresses, so that even a call that lockstep misses stays on the real machine.
-fn address(subnet: u8, index: usize) -> Option<Ipv4Addr> {
+fn address(model: MachineModel, subnet: u8, index: usize) -> Option<Ipv4Addr> {
     let last = u8::try_from(index).ok().filter(|_| index < MAX_TCP_NODES)?;
-    Some(Ipv4Addr::new(127, 0, subnet, last))
+    Some(match model {
+        MachineModel::Container => Ipv4Addr::new(10, 77, subnet, last + 1),
+        MachineModel::Shared | MachineModel::Private => Ipv4Addr::new(127, 0, subnet, last),
+    })
 }
 
 /// An address on the network. It outlives the hosts that run on it.
 #[derive(Debug)]
 pub(super) struct Machine {
     pub(super) name: NodeId,
-    address: Ipv4Addr,
+    pub(super) address: Ipv4Addr,
+    is_container: bool,
+    /// Whether `localhost` leads from it to the other machines.
+    forwards_localhost: bool,
+    /// The ports that its earlier hosts have served.
+    pub(super) served_ports: ServedPorts,
     /// Whether its traffic bypasses the network's rules.
     pub(super) is_exempt: bool,
     /// The host that runs on it. Without one, the machine refuses connections.
@@ -61,11 +79,19 @@ pub(super) struct MachineIndex(usize);
 pub(crate) struct Machines(Vec<Machine>);
 
 impl Machines {
-    pub(super) fn new(nodes: &[NodeId], exempts_clients: bool) -> Self {
-        let machine = |name, subnet, index| {
+    pub(super) fn new(
+        nodes: &[NodeId],
+        exempts_clients: bool,
+        model: MachineModel,
+        test: Option<&NodeId>,
+    ) -> Self {
+        let machine = |name: NodeId, subnet, index| {
             Some(Machine {
+                forwards_localhost: test == Some(&name),
                 name,
-                address: address(subnet, index)?,
+                address: address(model, subnet, index)?,
+                is_container: model == MachineModel::Container,
+                served_ports: ServedPorts::new(),
                 is_exempt: exempts_clients && subnet == CLIENT_SUBNET,
                 host: None,
                 loses_power: false,
@@ -84,10 +110,21 @@ impl Machines {
     /// The network as a program on the machine of that name sees it. `None` if there is no such
     /// machine.
     pub(crate) fn network_of(&self, name: &NodeId) -> Option<Network> {
-        let own = Network::new(self[self.named(name)?].address, name.as_str());
+        let machine = &self[self.named(name)?];
+        let mut own = Network::new(machine.address, name.as_str());
+        if machine.is_container {
+            own = own.container();
+        }
+        if machine.forwards_localhost {
+            own = own.forward_localhost();
+        }
         Some(
             self.0.iter().fold(own, |network, each| network.host(each.name.as_str(), each.address)),
         )
+    }
+
+    pub(super) fn indices(&self) -> impl Iterator<Item = MachineIndex> + use<> {
+        (0..self.0.len()).map(MachineIndex)
     }
 
     pub(super) fn named(&self, name: &NodeId) -> Option<MachineIndex> {

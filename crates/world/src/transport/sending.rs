@@ -3,7 +3,7 @@
 use std::net::SocketAddrV4;
 use std::time::Duration;
 
-use glomers_lockstep::net::{ConnectionError, ConnectionId, SocketEvent, WINDOW_BYTES};
+use glomers_lockstep::net::{ConnectionError, ConnectionId, Port, SocketEvent, WINDOW_BYTES};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::stream::{End, EndState, Payload, Stream};
@@ -48,13 +48,15 @@ impl Stack<'_> {
         local: SocketAddrV4,
         remote: SocketAddrV4,
     ) {
+        let to = self.destination(host, *remote.ip(), Port::Tcp(remote.port()));
         let machines = &self.transport.machines;
-        let Some((from, to)) = machines.running(host).zip(machines.at(*remote.ip())) else {
+        let Some((from, to)) = machines.running(host).zip(to) else {
             if let Some(process) = self.hosts[host.slot()].lockstep_mut() {
                 process.fail_connection(id, ConnectionError::Refused);
             }
             return self.transport.woken.push(host);
         };
+        let remote = SocketAddrV4::new(machines[to].address, remote.port());
         let number = self.transport.next_number;
         let connection = Connection::new(
             number,

@@ -23,6 +23,7 @@ impl World {
     /// Gives each program that starts from now on under virtual time an address and a host name.
     /// Its TCP connections and UDP datagrams then go through this world's latency, rules and
     /// journal, and it can reach nothing outside the world. Only the first call has an effect.
+    /// The addresses depend on the [machine model](Self::set_machine_model) at that time.
     ///
     /// - A cut link holds data until it heals, and makes `connect` hang. A lost segment is
     ///   retransmitted. Timeouts and keep-alive work as on Linux.
@@ -33,7 +34,15 @@ impl World {
     #[expect(clippy::needless_pass_by_value, reason = "the signature is released")]
     pub fn enable_tcp(&mut self, options: TcpOptions) {
         let random = self.random("tcp splits");
-        self.transport.get_or_insert_with(|| Box::new(Transport::new(&options, random)));
+        let model = self.programs.machine;
+        self.transport.get_or_insert_with(|| Box::new(Transport::new(&options, model, random)));
+    }
+
+    /// The time and the port of the test's last connection to `localhost` that was refused because
+    /// no host had listened on that port.
+    #[doc(hidden)]
+    pub fn last_localhost_refusal(&self) -> Option<(Time, u16)> {
+        self.transport.as_ref()?.localhost.last_refusal
     }
 
     /// Like [`add_lockstep`](Self::add_lockstep), for a node that consists of ordinary servers

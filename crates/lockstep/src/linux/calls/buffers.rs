@@ -1,6 +1,6 @@
 //! The buffers and socket addresses that a call's arguments point to.
 
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{IpAddr, SocketAddr};
 use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
@@ -10,13 +10,15 @@ use crate::linux::kernel::Result;
 use crate::linux::kernel::call::{Call, failure};
 use crate::linux::kernel::memory::Memory;
 use crate::linux::kernel::poll::{WRITABLE, is_non_blocking};
+use crate::linux::net::address::Family;
 use crate::linux::state::request::{Outcome, Request};
 use crate::linux::state::spinning::count_clock_read;
 use crate::linux::state::tree::Tree;
 use crate::linux::state::wait::{Awaited, Event, Wait};
 
-/// The size of `struct sockaddr_in`.
-const ADDRESS_BYTES: usize = 16;
+/// The size of `struct sockaddr_in`, and that of `struct sockaddr_in6` without its optional scope.
+const IPV4_ADDRESS_BYTES: i32 = 16;
+const IPV6_ADDRESS_BYTES: i32 = 24;
 /// The offsets in `struct msghdr` of the lengths and flags that `recvmsg` writes.
 const NAME_LENGTH_AT: u64 = 8;
 const CONTROL_LENGTH_AT: u64 = 40;
@@ -145,8 +147,9 @@ impl Transfer {
     }
 
     /// The destination of a send, if it names one.
-    pub(super) fn destination(&self) -> Result<Option<SocketAddrV4>> {
-        (self.name != 0).then(|| read_address(self.memory, self.name, self.name_length)).transpose()
+    pub(super) fn destination(&self, family: Family) -> Result<Option<SocketAddr>> {
+        let read = || read_udp_address(self.memory, self.name, self.name_length, family);
+        (self.name != 0).then(read).transpose()
     }
 
     /// Writes a received datagram, as far as it fits, and its sender. Returns the call's result.
@@ -205,22 +208,49 @@ pub(super) fn read_family(memory: Memory, address: u64) -> Result<i32> {
     Ok(u16::from_ne_bytes(memory.bytes(address)?).into())
 }
 
-/// A `struct sockaddr_in`.
-pub(super) fn read_address(memory: Memory, address: u64, length: u64) -> Result<SocketAddrV4> {
-    if (length as i32) < ADDRESS_BYTES as i32 {
+/// A `struct sockaddr_in` or `struct sockaddr_in6`, in canonical form.
+pub(super) fn read_address(
+    memory: Memory,
+    address: u64,
+    length: u64,
+    family: Family,
+) -> Result<SocketAddr> {
+    let (number, least_bytes) = match family {
+        Family::V4 => (libc::AF_INET, IPV4_ADDRESS_BYTES),
+        Family::V6 => (libc::AF_INET6, IPV6_ADDRESS_BYTES),
+    };
+    if (length as i32) < least_bytes {
         return Err(Errno::EINVAL.into());
     }
-    let [family_0, family_1, port_0, port_1, ip @ ..] = memory.bytes::<8>(address)?;
-    if i32::from(u16::from_ne_bytes([family_0, family_1])) != libc::AF_INET {
+    let [family_0, family_1, port_0, port_1, ipv4 @ ..] = memory.bytes::<8>(address)?;
+    if i32::from(u16::from_ne_bytes([family_0, family_1])) != number {
         return Err(Errno::EAFNOSUPPORT.into());
     }
-    Ok(SocketAddrV4::new(Ipv4Addr::from(ip), u16::from_be_bytes([port_0, port_1])))
+    let ip = match family {
+        Family::V4 => IpAddr::from(ipv4),
+        Family::V6 => IpAddr::from(memory.bytes::<16>(address + 8)?),
+    };
+    Ok(SocketAddr::new(ip.to_canonical(), u16::from_be_bytes([port_0, port_1])))
 }
 
-/// A `struct sockaddr_in`.
-pub(super) fn encode_address(address: SocketAddrV4) -> Vec<u8> {
-    let family = (libc::AF_INET as u16).to_ne_bytes();
-    [&family[..], &address.port().to_be_bytes(), &address.ip().octets(), &[0; 8]].concat()
+/// The destination of a UDP socket, which may be a `struct sockaddr_in` in either family.
+pub(super) fn read_udp_address(
+    memory: Memory,
+    address: u64,
+    length: u64,
+    family: Family,
+) -> Result<SocketAddr> {
+    let is_ipv4 = family == Family::V4 || read_family(memory, address)? == libc::AF_INET;
+    read_address(memory, address, length, if is_ipv4 { Family::V4 } else { Family::V6 })
+}
+
+/// A `struct sockaddr_in` or `struct sockaddr_in6`.
+pub(super) fn encode_address(address: SocketAddr) -> Vec<u8> {
+    let (family, rest) = match address.ip() {
+        IpAddr::V4(ip) => (libc::AF_INET, [&ip.octets()[..], &[0; 8]].concat()),
+        IpAddr::V6(ip) => (libc::AF_INET6, [&[0; 4][..], &ip.octets(), &[0; 4]].concat()),
+    };
+    [&(family as u16).to_ne_bytes()[..], &address.port().to_be_bytes(), &rest].concat()
 }
 
 /// A `struct sockaddr_nl`.

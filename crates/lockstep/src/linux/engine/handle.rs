@@ -31,7 +31,9 @@ use crate::linux::state::thread::{State, Thread};
 use crate::linux::state::tree::{Scheduler, Spinning, Tree};
 use crate::linux::state::{readiness, syncs};
 use crate::machine::SyncMode;
-use crate::net::{Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent};
+use crate::net::{
+    Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, ServedPorts, SocketEvent,
+};
 use crate::outcome::{Activity, Notice, Output, StuckThread, call_name};
 use crate::program::Program;
 
@@ -251,6 +253,10 @@ impl Tree {
             stack.poll();
         }
         stack.take_events()
+    }
+
+    pub(crate) fn served_ports(&self) -> ServedPorts {
+        self.net.as_ref().map(|stack| stack.served_ports.clone()).unwrap_or_default()
     }
 
     pub(crate) fn listeners(&self) -> Vec<SocketAddrV4> {

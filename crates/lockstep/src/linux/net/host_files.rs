@@ -2,7 +2,9 @@
 
 use std::fmt::Write as _;
 use std::fs;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
+use super::address::NAME_SERVER;
 use crate::net::Network;
 
 /// The kernel's limit on the length of a host name.
@@ -18,6 +20,9 @@ pub(crate) fn content(network: &Network, path: &[u8]) -> Option<Vec<u8>> {
     Some(match path {
         b"/etc/hosts" => hosts(network).into_bytes(),
         b"/etc/hostname" | b"/proc/sys/kernel/hostname" => [host_name(network), b"\n"].concat(),
+        b"/etc/resolv.conf" if network.is_container => {
+            format!("nameserver {}\noptions ndots:0\n", NAME_SERVER.ip()).into_bytes()
+        }
         // Resolvers then default to the machine itself, which refuses the query at once.
         b"/etc/resolv.conf" => b"# There is no name server.\n".to_vec(),
         b"/etc/nsswitch.conf" => {
@@ -28,10 +33,22 @@ pub(crate) fn content(network: &Network, path: &[u8]) -> Option<Vec<u8>> {
     })
 }
 
+/// The names that resolve. The first name of an address is its canonical one.
+pub(super) fn names(network: &Network) -> Vec<(&str, IpAddr)> {
+    let mut names = vec![("localhost", Ipv4Addr::LOCALHOST.into())];
+    if network.is_container {
+        let aliases = ["localhost", "ip6-localhost", "ip6-loopback"];
+        names.extend(aliases.map(|name| (name, Ipv6Addr::LOCALHOST.into())));
+    }
+    let own = (network.host_name.as_str(), network.address.into());
+    let hosts = network.hosts.iter().map(|(name, address)| (name.as_str(), (*address).into()));
+    names.extend([own].into_iter().chain(hosts.filter(|&host| host != own)));
+    names
+}
+
 fn hosts(network: &Network) -> String {
-    let own = (network.host_name.clone(), network.address);
-    let mut text = "127.0.0.1 localhost\n".to_owned();
-    for (name, address) in [&own].into_iter().chain(network.hosts.iter().filter(|&it| *it != own)) {
+    let mut text = String::new();
+    for (name, address) in names(network) {
         let _infallible = writeln!(text, "{address} {name}");
     }
     text

@@ -1,4 +1,4 @@
-//! The machine's two network interfaces, as netlink and `ioctl` describe them.
+//! The machine's two network interfaces and its routes, as `ioctl` and `/proc/net` describe them.
 
 use std::net::Ipv4Addr;
 
@@ -7,45 +7,68 @@ use nix::libc;
 
 use crate::net::Network;
 
-/// The netlink address of every socket of the program.
-pub(crate) const NETLINK_PORT: u32 = 1;
 /// The size of `struct ifreq`, and of the name at its start.
 pub(crate) const REQUEST_BYTES: usize = 40;
 const NAME_BYTES: usize = 16;
-/// The size of `struct nlmsghdr`.
-const HEADER_BYTES: usize = 16;
+/// The indices of `lo` and `eth0`.
+pub(super) const LOOPBACK: u32 = 1;
+pub(super) const ETHERNET: u32 = 2;
+const SUBNET_BITS: u8 = 16;
 
-struct Interface {
-    index: u32,
-    name: &'static str,
-    address: Ipv4Addr,
-    prefix_bits: u8,
-    flags: i32,
-    hardware_type: u16,
-    hardware_address: [u8; 6],
-    mtu: u32,
+pub(super) struct Interface {
+    pub(super) index: u32,
+    pub(super) name: &'static str,
+    pub(super) address: Ipv4Addr,
+    pub(super) prefix_bits: u8,
+    pub(super) flags: i32,
+    pub(super) hardware_type: u16,
+    pub(super) hardware_address: [u8; 6],
+    pub(super) mtu: u32,
 }
 
-fn interfaces(network: &Network) -> [Interface; 2] {
+/// A route through `eth0`.
+pub(super) struct Route {
+    pub(super) destination: Ipv4Addr,
+    pub(super) prefix_bits: u8,
+    pub(super) gateway: Option<Ipv4Addr>,
+}
+
+/// A container's default route, and that of its subnet. Nothing answers at the gateway.
+pub(super) fn routes(network: &Network) -> Vec<Route> {
+    let subnet = network.address & mask(SUBNET_BITS);
+    let gateway = Some(Ipv4Addr::from_bits(subnet.to_bits() + 1));
+    let routes = [
+        Route { destination: Ipv4Addr::UNSPECIFIED, prefix_bits: 0, gateway },
+        Route { destination: subnet, prefix_bits: SUBNET_BITS, gateway: None },
+    ];
+    routes.into_iter().filter(|_| network.is_container).collect()
+}
+
+pub(super) fn mask(prefix_bits: u8) -> Ipv4Addr {
+    Ipv4Addr::from_bits(u32::MAX.unbounded_shl(32 - u32::from(prefix_bits)))
+}
+
+pub(super) fn interfaces(network: &Network) -> [Interface; 2] {
     let [a, b, c, d] = network.address.octets();
     let running = libc::IFF_UP | libc::IFF_RUNNING;
+    let shared = if network.is_container { libc::IFF_BROADCAST | libc::IFF_MULTICAST } else { 0 };
     [
         Interface {
-            index: 1,
+            index: LOOPBACK,
             name: "lo",
             address: Ipv4Addr::LOCALHOST,
-            prefix_bits: 24,
+            prefix_bits: if network.is_container { 8 } else { 24 },
             flags: running | libc::IFF_LOOPBACK,
             hardware_type: libc::ARPHRD_LOOPBACK,
             hardware_address: [0; 6],
             mtu: 65536,
         },
         Interface {
-            index: 2,
+            index: ETHERNET,
             name: "eth0",
             address: network.address,
-            prefix_bits: 16,
-            flags: running,
+            prefix_bits: SUBNET_BITS,
+            flags: running | shared,
             hardware_type: libc::ARPHRD_ETHER,
             // A locally administered address. Some libraries derive a machine id from it.
             hardware_address: [2, 0, a, b, c, d],
@@ -54,38 +77,43 @@ fn interfaces(network: &Network) -> [Interface; 2] {
     ]
 }
 
-/// The datagrams that answer a netlink request. Links and addresses are listed, and any other list
-/// is empty. Returns `None` for a request that is not for a list.
-pub(crate) fn answer_netlink(network: &Network, request: &[u8]) -> Option<Vec<Vec<u8>>> {
-    let (header, body) = request.split_at_checked(HEADER_BYTES)?;
-    let [kind, flags] = [4, 6].map(|at| u16::from_ne_bytes([header[at], header[at + 1]]));
-    if i32::from(flags) & libc::NLM_F_DUMP == 0 {
-        return None;
-    }
-    let message = |kind: u16, payload: &[u8]| {
-        let length = (HEADER_BYTES + payload.len()) as u32;
-        let flags = libc::NLM_F_MULTI as u16;
-        let (sequence, port) = (&header[8..12], NETLINK_PORT.to_ne_bytes());
-        [
-            &length.to_ne_bytes()[..],
-            &kind.to_ne_bytes(),
-            &flags.to_ne_bytes(),
-            sequence,
-            &port,
-            payload,
-        ]
-        .concat()
-    };
-    let wants_ipv4 =
-        matches!(body.first().map(|&it| it.into()), Some(libc::AF_UNSPEC | libc::AF_INET));
-    let entries = interfaces(network).into_iter().filter_map(|interface| match kind {
-        libc::RTM_GETLINK => Some(message(libc::RTM_NEWLINK, &interface.link_message())),
-        libc::RTM_GETADDR if wants_ipv4 => {
-            Some(message(libc::RTM_NEWADDR, &interface.address_message()))
+/// The content of the file with this name in a container's `/proc/net`, if it is about interfaces
+/// or routes. All counters are zero.
+pub(super) fn table(network: &Network, name: &[u8]) -> Option<String> {
+    let (loopback, any) = (format!("{:032x}", 1), format!("{:032x}", 0));
+    let lines = match name {
+        _ if !network.is_container => return None,
+        b"if_inet6" => vec![format!("{loopback} 01 80 10 80       lo")],
+        b"ipv6_route" => vec![format!(
+            "{loopback} 80 {any} 00 {any} 00000000 00000001 00000000 80200001       lo"
+        )],
+        b"route" => {
+            let heading = "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT";
+            let rows = routes(network).into_iter().map(|route| {
+                let flags = libc::RTF_UP | route.gateway.map_or(0, |_| libc::RTF_GATEWAY);
+                let gateway = route.gateway.unwrap_or(Ipv4Addr::UNSPECIFIED);
+                let [destination, gateway, mask] =
+                    [route.destination, gateway, mask(route.prefix_bits)]
+                        .map(|address| format!("{:08X}", u32::from_ne_bytes(address.octets())));
+                format!("eth0\t{destination}\t{gateway}\t{flags:04X}\t0\t0\t0\t{mask}\t0\t0\t0")
+            });
+            [heading.to_owned()].into_iter().chain(rows).collect()
         }
-        _ => None,
-    });
-    Some(entries.chain([message(libc::NLMSG_DONE as u16, &[0; 4])]).collect())
+        b"dev" => {
+            let headings = [
+                "Inter-|   Receive                                                |  Transmit",
+                " face |bytes    packets errs drop fifo frame compressed multicast|bytes    \
+                 packets errs drop fifo colls carrier compressed",
+            ];
+            let rows = interfaces(network).map(|it| format!("{:>6}:{}", it.name, " 0".repeat(16)));
+            [headings.map(str::to_owned), rows].concat()
+        }
+        b"arp" => vec![
+            "IP address       HW type     Flags       HW address            Mask     Device".into(),
+        ],
+        _ => return None,
+    };
+    Some(lines.join("\n") + "\n")
 }
 
 /// The result of `SIOCGIFCONF`: a `struct ifreq` with the name and address of each interface.
@@ -107,15 +135,16 @@ pub(crate) fn query(
         _ => name == interface.name.as_bytes(),
     };
     let interface = interfaces(network).into_iter().find(is_meant).ok_or(Errno::ENODEV)?;
-    let mask = Ipv4Addr::from_bits(u32::MAX << (32 - interface.prefix_bits));
     Ok(interface.request(&match request {
         libc::SIOCGIFNAME | libc::SIOCGIFINDEX => interface.index.to_ne_bytes().to_vec(),
         libc::SIOCGIFFLAGS => interface.flags.to_ne_bytes().to_vec(),
-        libc::SIOCGIFTXQLEN => vec![0],
+        libc::SIOCGIFTXQLEN | libc::SIOCGIFMETRIC | libc::SIOCGIFMAP => vec![0],
         libc::SIOCGIFMTU => interface.mtu.to_ne_bytes().to_vec(),
         libc::SIOCGIFADDR | libc::SIOCGIFDSTADDR => socket_address(interface.address),
-        libc::SIOCGIFNETMASK => socket_address(mask),
-        libc::SIOCGIFBRDADDR => socket_address(Ipv4Addr::UNSPECIFIED),
+        libc::SIOCGIFNETMASK => socket_address(mask(interface.prefix_bits)),
+        libc::SIOCGIFBRDADDR => {
+            socket_address(interface.broadcast().unwrap_or(Ipv4Addr::UNSPECIFIED))
+        }
         libc::SIOCGIFHWADDR => {
             [&interface.hardware_type.to_ne_bytes()[..], &interface.hardware_address].concat()
         }
@@ -124,33 +153,8 @@ pub(crate) fn query(
 }
 
 impl Interface {
-    /// A `struct ifinfomsg` with its attributes.
-    fn link_message(&self) -> Vec<u8> {
-        [
-            &[libc::AF_UNSPEC as u8, 0][..],
-            &self.hardware_type.to_ne_bytes(),
-            &self.index.to_ne_bytes(),
-            &self.flags.to_ne_bytes(),
-            &[0; 4],
-            &attribute(libc::IFLA_IFNAME, &self.c_name()),
-            &attribute(libc::IFLA_MTU, &self.mtu.to_ne_bytes()),
-            &attribute(libc::IFLA_ADDRESS, &self.hardware_address),
-        ]
-        .concat()
-    }
-
-    /// A `struct ifaddrmsg` with its attributes.
-    fn address_message(&self) -> Vec<u8> {
-        let is_loopback = self.flags & libc::IFF_LOOPBACK != 0;
-        let scope = if is_loopback { libc::RT_SCOPE_HOST } else { libc::RT_SCOPE_UNIVERSE };
-        [
-            &[libc::AF_INET as u8, self.prefix_bits, 0, scope][..],
-            &self.index.to_ne_bytes(),
-            &attribute(libc::IFA_ADDRESS, &self.address.octets()),
-            &attribute(libc::IFA_LOCAL, &self.address.octets()),
-            &attribute(libc::IFA_LABEL, &self.c_name()),
-        ]
-        .concat()
+    pub(super) fn broadcast(&self) -> Option<Ipv4Addr> {
+        (self.flags & libc::IFF_BROADCAST != 0).then(|| self.address | !mask(self.prefix_bits))
     }
 
     /// A `struct ifreq` with this value.
@@ -162,17 +166,9 @@ impl Interface {
         request
     }
 
-    fn c_name(&self) -> Vec<u8> {
+    pub(super) fn c_name(&self) -> Vec<u8> {
         [self.name.as_bytes(), b"\0"].concat()
     }
-}
-
-/// A `struct rtattr` with its value and padding.
-fn attribute(kind: u16, value: &[u8]) -> Vec<u8> {
-    let length = 4 + value.len() as u16;
-    let mut bytes = [&length.to_ne_bytes()[..], &kind.to_ne_bytes(), value].concat();
-    bytes.resize(bytes.len().next_multiple_of(4), 0);
-    bytes
 }
 
 fn socket_address(address: Ipv4Addr) -> Vec<u8> {

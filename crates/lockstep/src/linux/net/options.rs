@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use nix::errno::Errno;
-use nix::libc::{self, IPPROTO_IP, IPPROTO_TCP, SOL_SOCKET};
+use nix::libc::{self, IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, SOL_SOCKET};
 
 use crate::net::{KeepAlive, WINDOW_BYTES};
 
@@ -16,6 +16,7 @@ pub(crate) const REUSE_PORT: Key = (SOL_SOCKET, libc::SO_REUSEPORT);
 pub(crate) const LINGER: Key = (SOL_SOCKET, libc::SO_LINGER);
 pub(crate) const PACKET_INFO: Key = (IPPROTO_IP, libc::IP_PKTINFO);
 pub(crate) const FREE_BIND: Key = (IPPROTO_IP, libc::IP_FREEBIND);
+pub(crate) const IPV6_ONLY: Key = (IPPROTO_IPV6, libc::IPV6_V6ONLY);
 const KEEP_ALIVE: Key = (SOL_SOCKET, libc::SO_KEEPALIVE);
 const KEEP_IDLE: Key = (IPPROTO_TCP, libc::TCP_KEEPIDLE);
 const KEEP_INTERVAL: Key = (IPPROTO_TCP, libc::TCP_KEEPINTVL);
@@ -67,6 +68,9 @@ const INTEGERS: &[(Key, Values, i32)] = &[
     ((IPPROTO_IP, libc::IP_MTU_DISCOVER), NON_NEGATIVE, 1),
     ((IPPROTO_IP, libc::IP_MULTICAST_ALL), Values::Flag, 1),
     (PACKET_INFO, Values::Flag, 0),
+    (IPV6_ONLY, Values::Flag, 0),
+    ((IPPROTO_IPV6, libc::IPV6_TCLASS), ANY, 0),
+    ((IPPROTO_IPV6, libc::IPV6_MULTICAST_HOPS), ANY, 1),
     (FREE_BIND, Values::Flag, 0),
     ((IPPROTO_IP, libc::IP_RECVERR), Values::Flag, 0),
 ];

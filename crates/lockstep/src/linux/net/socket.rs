@@ -1,23 +1,22 @@
 //! The state of one simulated socket, and of one end of a connection.
 
 use std::collections::VecDeque;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{IpAddr, SocketAddr};
 
 use nix::errno::Errno;
 
-use super::options::Options;
+use super::address::Family;
+use super::options::{IPV6_ONLY, Options};
 pub(crate) use super::wire::Inode;
 use super::wire::Wire;
 use crate::net::{ConnectionId, KeepAlive};
-
-/// The address of a socket that has not been bound.
-pub(crate) const UNBOUND: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
 
 #[derive(Debug)]
 pub(crate) struct Socket {
     /// A sequence number, which orders sockets in the same way in every run.
     pub(super) number: u64,
-    pub(crate) local: SocketAddrV4,
+    pub(crate) family: Family,
+    pub(crate) local: SocketAddr,
     pub(crate) options: Options,
     pub(crate) state: State,
 }
@@ -55,6 +54,15 @@ pub(crate) enum State {
 }
 
 impl Socket {
+    /// Whether it would receive what is sent to `destination`, if it were bound to `bound`.
+    pub(super) fn covers(&self, bound: IpAddr, destination: IpAddr) -> bool {
+        let is_of_family = match destination {
+            IpAddr::V4(_) => !self.options.is_on(IPV6_ONLY),
+            IpAddr::V6(_) => bound.is_ipv6(),
+        };
+        bound == destination || bound.is_unspecified() && is_of_family
+    }
+
     pub(crate) fn is_tcp(&self) -> bool {
         !matches!(self.state, State::Udp | State::Netlink { .. })
     }
@@ -78,8 +86,8 @@ pub(super) struct Connection {
     pub(super) wire: Wire,
     /// `None` until the program has accepted it.
     pub(super) socket: Option<Inode>,
-    pub(super) local: SocketAddrV4,
-    pub(super) remote: SocketAddrV4,
+    pub(super) local: SocketAddr,
+    pub(super) remote: SocketAddr,
     pub(super) route: Route,
     pub(super) phase: Phase,
     /// Whether `connect` or `accept` has returned it as established.
@@ -98,8 +106,8 @@ pub(super) struct Connection {
 impl Connection {
     pub(super) fn new(
         wire: Wire,
-        local: SocketAddrV4,
-        remote: SocketAddrV4,
+        local: SocketAddr,
+        remote: SocketAddr,
         route: Route,
         phase: Phase,
     ) -> Connection {
@@ -135,6 +143,8 @@ pub(super) enum Route {
     Network,
     /// On this machine; `None` while the listener's backlog is full.
     Loopback(Option<ConnectionId>),
+    /// It is the machine's name server.
+    NameServer,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

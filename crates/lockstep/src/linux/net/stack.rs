@@ -4,27 +4,32 @@
 //! - `table`: the lists of sockets in `/proc/net`;
 //! - `handshake`: listening, connecting and accepting;
 //! - `transfer`: sending, receiving, and the end of a connection;
-//! - `datagrams`: UDP.
+//! - `datagrams`: UDP;
+//! - `name_server`: connections to the name server.
 
 mod datagrams;
 mod handshake;
+mod name_server;
 mod ports;
 mod table;
 mod transfer;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{IpAddr, SocketAddr};
 use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
 
+use super::address::{Family, NAME_SERVER};
 use super::options::Options;
-use super::socket::{Connection, Inode, Phase, Route, Snapshot, Socket, State, UNBOUND};
+use super::socket::{Connection, Inode, Phase, Route, Snapshot, Socket, State};
 use super::udp::UdpSocket;
 use super::wire::Wiring;
 use crate::linux::kernel::{sockets, sys};
 use crate::linux::models::rng::Rng;
-use crate::net::{Arrival, ConnectionError, ConnectionId, Datagram, Network, SocketEvent};
+use crate::net::{
+    Arrival, ConnectionError, ConnectionId, Datagram, Network, ServedPorts, SocketEvent,
+};
 
 /// The number of sockets at which the closed ones are first removed.
 const MIN_SWEEP_SOCKETS: usize = 256;
@@ -42,6 +47,11 @@ pub(crate) struct Stack {
     /// The connections within this machine that no listener has admitted yet.
     unadmitted: BTreeSet<ConnectionId>,
     udp: BTreeMap<Inode, UdpSocket>,
+    pub(crate) served_ports: ServedPorts,
+    /// For each local port, the address of `localhost` to which it last sent a forwarded datagram.
+    forwarded: BTreeMap<u16, IpAddr>,
+    /// The start of an incomplete query, for each connection to the name server.
+    queries: BTreeMap<ConnectionId, Vec<u8>>,
     next_socket: u64,
     next_connection: u64,
     next_port: u16,
@@ -50,7 +60,8 @@ pub(crate) struct Stack {
     /// Datagrams for the caller, and how much memory they take.
     outgoing: Vec<Datagram>,
     outgoing_bytes: usize,
-    /// Events of connections within this machine, each with the end that it is for.
+    /// Events of connections within this machine, each with the end that it is for. The name
+    /// server has no end of its own, so its events have that of their sender.
     looped: VecDeque<(ConnectionId, SocketEvent)>,
     /// Whether a socket of the program may have become ready.
     pub(crate) has_news: bool,
@@ -69,6 +80,9 @@ impl Stack {
             congested: BTreeSet::new(),
             unadmitted: BTreeSet::new(),
             udp: BTreeMap::new(),
+            served_ports: ServedPorts::new(),
+            forwarded: BTreeMap::new(),
+            queries: BTreeMap::new(),
             next_socket: 0,
             next_connection: 0,
             next_port: ports::first_ephemeral(rng),
@@ -82,18 +96,25 @@ impl Stack {
     }
 
     /// Registers a socket that the program has just created or accepted.
-    pub(crate) fn add(&mut self, near: &OwnedFd, state: State) -> nix::Result<Inode> {
+    pub(crate) fn add(
+        &mut self,
+        near: &OwnedFd,
+        family: Family,
+        state: State,
+    ) -> nix::Result<Inode> {
         if self.sockets.len() >= self.sweep_at_sockets {
             self.sweep()?;
         }
         let inode = self.wiring.track(near)?;
+        let local = family.unbound();
         if matches!(state, State::Udp) {
-            let socket = UdpSocket::new(near, inode).inspect_err(|_| self.is_exhausted = true)?;
+            let socket =
+                UdpSocket::new(near, inode, local).inspect_err(|_| self.is_exhausted = true)?;
             self.udp.insert(inode, socket);
         }
         self.next_socket += 1;
         let socket =
-            Socket { number: self.next_socket, local: UNBOUND, options: Options::default(), state };
+            Socket { number: self.next_socket, family, local, options: Options::default(), state };
         self.sockets.insert(inode, socket);
         Ok(inode)
     }
@@ -147,17 +168,25 @@ impl Stack {
     }
 
     /// Whether an address means this machine.
-    fn is_own(&self, address: Ipv4Addr) -> bool {
+    fn is_own(&self, address: IpAddr) -> bool {
+        let is_loopback = match address {
+            IpAddr::V4(it) if !self.network.is_container => it.octets()[..3] == [127, 0, 0],
+            _ => address.is_loopback(),
+        };
         address == self.network.address
             || address.is_unspecified()
-            || address.octets()[..3] == [127, 0, 0] && !self.is_listed(address)
+            || is_loopback && !self.is_listed(address)
     }
 
-    fn is_listed(&self, address: Ipv4Addr) -> bool {
+    fn is_listed(&self, address: IpAddr) -> bool {
         self.network.hosts.iter().any(|&(_, listed)| listed == address)
     }
 
-    pub(crate) fn peer_address(&self, inode: Inode) -> Option<SocketAddrV4> {
+    fn is_name_server(&self, address: SocketAddr) -> bool {
+        self.network.is_container && address == NAME_SERVER
+    }
+
+    pub(crate) fn peer_address(&self, inode: Inode) -> Option<SocketAddr> {
         if let Some(socket) = self.udp.get(&inode) {
             return socket.peer;
         }
@@ -215,6 +244,7 @@ impl Stack {
         use SocketEvent::{Data, KeepAlive, Received};
         match route {
             Route::Loopback(peer) => self.looped.extend(peer.map(|peer| (peer, event))),
+            Route::NameServer => self.looped.push_back((event.connection(), event)),
             Route::Network => {
                 let id = event.connection();
                 match (self.events.iter_mut().rfind(|last| last.connection() == id), event) {
@@ -232,6 +262,7 @@ impl Stack {
         const RESET: Arrival<'_> = Arrival::Failure(ConnectionError::Reset);
         while let Some((peer, event)) = self.looped.pop_front() {
             match event {
+                event if event.connection() == peer => self.serve_names(event),
                 SocketEvent::Data { connection, .. } if !self.connections.contains_key(&peer) => {
                     self.arrive(connection, RESET);
                 }

@@ -8,17 +8,17 @@
 //! kernel raises `POLLERR` at the near end.
 
 use std::collections::VecDeque;
-use std::net::SocketAddrV4;
+use std::net::SocketAddr;
 use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
 use nix::libc;
 use nix::sys::stat::fstat;
 
-use super::socket::{Inode, UNBOUND};
+use super::socket::Inode;
 use super::wire::{name, spare};
 use crate::linux::kernel::sockets;
-use crate::net::{Datagram, DatagramError};
+use crate::net::DatagramError;
 
 /// Linux's default size of a receive buffer.
 const BUFFER_BYTES: usize = 208 << 10;
@@ -31,19 +31,19 @@ pub(super) struct UdpSocket {
     far: OwnedFd,
     near_name: String,
     /// The address that was passed to `bind`. A socket returns to it when it disconnects.
-    pub(super) requested: SocketAddrV4,
+    pub(super) requested: SocketAddr,
     /// The default destination, and the only source that it receives from.
-    pub(super) peer: Option<SocketAddrV4>,
+    pub(super) peer: Option<SocketAddr>,
     pub(super) may_send: bool,
     /// The source and the size of each unread datagram, oldest first.
-    unread: VecDeque<(SocketAddrV4, usize)>,
+    unread: VecDeque<(SocketAddr, usize)>,
     used_bytes: usize,
     /// Whether `ECONNREFUSED` is pending.
     is_refused: bool,
 }
 
 impl UdpSocket {
-    pub(super) fn new(near: &OwnedFd, inode: Inode) -> nix::Result<UdpSocket> {
+    pub(super) fn new(near: &OwnedFd, inode: Inode, unbound: SocketAddr) -> nix::Result<UdpSocket> {
         let far = spare(sockets::datagram()?)?;
         let (near_name, far_name) = (name(inode), name(fstat(&far)?.st_ino));
         sockets::bind(near, &near_name)?;
@@ -57,7 +57,7 @@ impl UdpSocket {
         Ok(UdpSocket {
             far,
             near_name,
-            requested: UNBOUND,
+            requested: unbound,
             peer: None,
             may_send: true,
             unread: VecDeque::new(),
@@ -81,18 +81,18 @@ impl UdpSocket {
     }
 
     /// Adds a datagram to the receive buffer.
-    pub(super) fn push(&mut self, datagram: &Datagram) -> Result<(), DatagramError> {
-        let used_bytes = self.used_bytes + charge(datagram.bytes.len());
-        if used_bytes > BUFFER_BYTES || sockets::send(&self.far, &datagram.bytes).is_err() {
+    pub(super) fn push(&mut self, source: SocketAddr, bytes: &[u8]) -> Result<(), DatagramError> {
+        let used_bytes = self.used_bytes + charge(bytes.len());
+        if used_bytes > BUFFER_BYTES || sockets::send(&self.far, bytes).is_err() {
             return Err(DatagramError::BufferFull);
         }
-        self.unread.push_back((datagram.source, datagram.bytes.len()));
+        self.unread.push_back((source, bytes.len()));
         self.used_bytes = used_bytes;
         Ok(())
     }
 
     /// Returns the source and the payload of the oldest datagram. A peek leaves it in the buffer.
-    pub(super) fn pop(&mut self, near: &OwnedFd, is_peek: bool) -> Option<(SocketAddrV4, Vec<u8>)> {
+    pub(super) fn pop(&mut self, near: &OwnedFd, is_peek: bool) -> Option<(SocketAddr, Vec<u8>)> {
         let &(source, length) = self.unread.front()?;
         let mut bytes = vec![0; length];
         let result = sockets::receive(near, &mut bytes, if is_peek { libc::MSG_PEEK } else { 0 });

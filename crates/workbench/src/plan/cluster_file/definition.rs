@@ -81,6 +81,8 @@ pub(crate) struct TestOptions {
     pub(crate) allowed_messages: Vec<String>,
     /// Whether `run` is executed only once in a run.
     pub(crate) runs_once: bool,
+    /// The hosts that `localhost` prefers, if several listen on a port.
+    pub(crate) localhost: Vec<NodeId>,
 }
 
 /// A program other than a server.

@@ -122,7 +122,12 @@ impl Reader<'_> {
     fn command(&self, value: &Item<'_>) -> Result<Command, Mistake> {
         let line = self.template(value)?;
         let nodes = numbered_nodes(self.nodes.len().max(2));
-        let example = Scope { nodes: &nodes, index: 0, role: &(0..2), here: Path::new("/") };
+        let example = Scope {
+            nodes: &nodes,
+            index: 0,
+            role: &(0..2),
+            ..Scope::without_nodes(Path::new("/"))
+        };
         let Split { words, syntax } = line.split(example);
         let first_of = |kinds: &[SyntaxKind]| {
             let found = syntax.iter().find(|found| kinds.contains(&found.kind))?;

@@ -7,8 +7,8 @@ use std::ops::Range;
 use std::path::Path;
 
 use glomers_protocol::NodeId;
+use glomers_world::MachineModel;
 use glomers_world::internal::plain_path;
-use glomers_world::node_address;
 
 use super::words::{Split, Splitter};
 use crate::plan::document::advice;
@@ -65,12 +65,14 @@ pub(crate) struct Scope<'a> {
     pub(crate) role: &'a Range<usize>,
     /// The directory of the cluster file.
     pub(crate) here: &'a Path,
+    /// It decides the nodes' addresses.
+    pub(crate) machine: MachineModel,
 }
 
 impl Scope<'_> {
     /// The scope of a [constant](Template::is_constant) template.
     pub(crate) fn without_nodes(here: &Path) -> Scope<'_> {
-        Scope { nodes: &[], index: 0, role: &(0..0), here }
+        Scope { nodes: &[], index: 0, role: &(0..0), here, machine: MachineModel::Private }
     }
 
     /// The indices of the nodes with its role.
@@ -237,7 +239,8 @@ impl Piece {
 impl Placeholder {
     fn value(self, scope: Scope<'_>) -> String {
         let (Scope { nodes, index, here, .. }, peers) = (scope, scope.peers());
-        let address = |index| node_address(index).expect("the plan's size was checked").to_string();
+        let address =
+            |index| scope.machine.address(index).expect("the plan's size was checked").to_string();
         match self {
             Self::Node => nodes[index].to_string(),
             Self::Ip => address(index),

@@ -12,8 +12,12 @@ fn parse(servers: &str) -> Result<Definition, Mistake> {
 
 /// Calls `expand` for the second of three nodes.
 fn on_second_node<T>(text: &str, expand: impl Fn(&Template, Scope<'_>) -> T) -> T {
-    let scope =
-        Scope { nodes: &numbered_nodes(3), index: 1, role: &(0..3), here: Path::new("/my files") };
+    let scope = Scope {
+        nodes: &numbered_nodes(3),
+        index: 1,
+        role: &(0..3),
+        ..Scope::without_nodes(Path::new("/my files"))
+    };
     expand(&Template::parse(text, &[]).expect("the template is valid"), scope)
 }
 
@@ -181,7 +185,13 @@ fn placeholders_count_within_a_role() {
     let command = |index| {
         let (_, run, _) = definition.servers_on(index).next().expect("each host has a server");
         let role = &definition.role_of(index).hosts;
-        run.line.text(Scope { nodes, index, role, here: Path::new("/") })
+        run.line.text(Scope {
+            nodes,
+            index,
+            role,
+            here: Path::new("/"),
+            machine: definition.machine,
+        })
     };
     assert_eq!(command(0), "db api-1/1,api-2/2,api-3/3");
     assert_eq!(command(2), "api 2/3 api-1 api-1,api-3 127.0.1.0");

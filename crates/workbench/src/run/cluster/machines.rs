@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::host::State;
 use super::{Cluster, Hosting};
+use crate::plan::cluster_file::TEST;
 use crate::plan::cluster_file::definition::SETUP;
 use crate::plan::{Kind, Plan};
 use crate::run::servers::Servers;
@@ -42,6 +43,9 @@ impl Cluster {
         let servers = Servers::new(file, &plan.nodes, world)?;
         let mut options = TcpOptions::new(servers.hosts.clone());
         options.exempts_clients = plan.drivers().is_empty();
+        if let Some(preferred) = servers.localhost().filter(|_| plan.revision >= 5) {
+            (options.test, options.localhost) = (Some(TEST.into()), preferred.to_vec());
+        }
         world.enable_tcp(options);
         self.real_servers = Some(servers);
         Ok(())

@@ -7,7 +7,7 @@ use std::time::Duration;
 use std::{env, fs};
 
 use glomers_world::internal::plain_path;
-use glomers_world::{HostSpec, ProcessSpec, node_address};
+use glomers_world::{HostSpec, ProcessSpec};
 use serde::{Deserialize, Serialize};
 
 use crate::plan::ClusterFile;
@@ -54,7 +54,7 @@ pub(super) fn of_host(
     let servers = definition.servers_on(scope.index).map(|(server, run, settings)| {
         let run = settings.bootstrap.as_ref().filter(|_| is_first_start).unwrap_or(run);
         let command = resolve(file, run, &settings.environment, scope)?;
-        let address = node_address(scope.index).zip(settings.ready.port);
+        let address = scope.machine.address(scope.index).zip(settings.ready.port);
         let probe = address.map(|(ip, port)| SocketAddrV4::new(ip, port));
         Ok(ServerCommand { probe, ..command.of(server) })
     });

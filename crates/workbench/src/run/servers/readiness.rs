@@ -25,8 +25,8 @@ enum Stage {
     /// A role that it needs is not ready.
     Blocked,
     Starting(Starting),
-    /// Its `setup` command runs on this host.
-    SettingUp(HostIndex),
+    /// Its `setup` command has been running on this host since this time.
+    SettingUp(HostIndex, Time),
     Ready,
 }
 
@@ -87,12 +87,12 @@ impl Readiness {
             Stage::Blocked => Progress::Waiting(Time::MAX),
             Stage::Starting(starting) => match (starting.check(world), world.find(&first)) {
                 (Progress::Ready, Some(host)) if role.tasks.contains_key(SETUP) => {
-                    self.0[index] = Stage::SettingUp(host);
+                    self.0[index] = Stage::SettingUp(host, world.now());
                     Progress::SetUp(first)
                 }
                 (progress, _) => progress,
             },
-            Stage::SettingUp(host) => {
+            Stage::SettingUp(host, start) => {
                 let outcome = match servers.logs.has_succeeded(&first, SETUP) {
                     Some(true) => return Progress::Ready,
                     None if world.is_alive(*host) => return Progress::Waiting(Time::MAX),
@@ -100,7 +100,11 @@ impl Readiness {
                     Some(false) => "failed",
                 };
                 let log = quote_end(&servers.logs.lines(&first, SETUP));
-                let reason = format!("The `setup` command on {first} {outcome}.{log}");
+                let refusal = world.last_localhost_refusal().filter(|(at, _)| at >= start);
+                let refusal = refusal.map_or_else(String::new, |(_, port)| {
+                    format!(" It connected to localhost:{port}, but no host listens on that port.")
+                });
+                let reason = format!("The `setup` command on {first} {outcome}.{refusal}{log}");
                 Progress::Failed { node: first, reason, hint: None }
             }
             Stage::Ready => Progress::Ready,
@@ -194,7 +198,7 @@ impl Condition {
             }
             Self::Port(port) => *port,
         };
-        // The nodes' own addresses are 127.0.1.x.
+        // Before version 3 of the file, the nodes' own addresses are 127.0.1.x.
         let is_loopback = |address: &&SocketAddrV4| address.ip().octets().starts_with(&[127, 0, 0]);
         if let Some(address) =
             listeners.iter().filter(is_loopback).find(|address| address.port() == port)

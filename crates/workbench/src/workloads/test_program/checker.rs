@@ -21,6 +21,8 @@ use crate::workloads::clients::is_timeout;
 
 /// The key in the results that lists the messages of the first failures that a fault explains.
 pub(crate) const ALLOWED_FAILURES: &str = "allowed-failures";
+/// The key of a failed execution's last port of `localhost` on which no host had listened.
+pub(crate) const CLOSED_PORT: &str = "closed-localhost-port";
 const MAX_ALLOWED_FAILURES: usize = 50;
 
 /// Parts of the messages with which systems and libraries report a failed request, in lower case.
@@ -153,10 +155,18 @@ impl Executions {
             let sentence = "The host of the test did not report the end of an execution.";
             self.doubts.push(Finding::new(sentence, failed.operations));
         } else if !self.is_disturbed {
+            let closed_port = completion.get(CLOSED_PORT).map(|port| {
+                format!(
+                    "localhost:{port} refused the test's connection, because no host listens on \
+                     that port. Check the port, and that `ready` waits for it."
+                )
+            });
             let advice = if completion.f != CHECK && self.ok_count > 0 {
                 "an earlier execution succeeded. Each one finds the data of those before it, so \
                  use fresh keys, or set `repeat = false` in [test]."
-            } else if Requests::of(completion) != Some(Requests::LastFailed)
+            } else if let Some(advice) = &closed_port {
+                advice
+            } else if Requests::of(completion).is_none()
                 && failed.outcome.to_lowercase().contains("refused")
             {
                 "the test runs on a host of its own. If it connects to `localhost`, use the name \

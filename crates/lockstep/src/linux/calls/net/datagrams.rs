@@ -33,7 +33,8 @@ pub(super) fn send(
     if transfer.length > MAX_PAYLOAD_BYTES {
         return Err(Errno::EMSGSIZE.into());
     }
-    let (destination, bytes) = (transfer.destination()?, transfer.read(0, transfer.length)?);
+    let family = tree.stack().socket(socket).family;
+    let (destination, bytes) = (transfer.destination(family)?, transfer.read(0, transfer.length)?);
     let near = tree.tasks.copy(request, request.int(0))?;
     if !tree.stack().send_datagram(socket, &near, destination, bytes)? {
         tree.notice(Notice::LostDatagram);
@@ -61,6 +62,7 @@ pub(in crate::linux::calls) fn receive(
     if transfer.has_control_data && tree.stack().socket(socket).options.is_on(PACKET_INFO) {
         tree.notice(Notice::UnsupportedCall { name: "recvmsg (IP_PKTINFO)".to_owned() });
     }
+    let source = tree.stack().socket(socket).family.present(source);
     transfer.write_datagram(&bytes, &encode_address(source)).map(Some)
 }
 

@@ -9,9 +9,10 @@ use crate::linux::calls::buffers::{
 };
 use crate::linux::kernel::procfs;
 use crate::linux::loader::filter::Condition;
+use crate::linux::net::address::Family;
 use crate::linux::net::options::Key;
 use crate::linux::net::socket::Inode;
-use crate::linux::net::{host_files, interfaces};
+use crate::linux::net::{host_files, interfaces, netlink};
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::tree::Tree;
 
@@ -42,16 +43,18 @@ pub(crate) fn option_key(request: &Request) -> Key {
 
 pub(crate) fn local_address(tree: &mut Tree, request: &Request, socket: Inode) -> Outcome {
     let address = if is_netlink(tree, socket) {
-        encode_netlink_address(interfaces::NETLINK_PORT)
+        encode_netlink_address(netlink::PORT)
     } else {
-        encode_address(tree.stack().local_address(socket))
+        let stack = tree.stack();
+        encode_address(stack.socket(socket).family.present(stack.local_address(socket)))
     };
     write_sized(request.memory, request.argument(1), request.argument(2), &address)?;
     Ok(Action::Return(0))
 }
 
 pub(crate) fn peer_address(tree: &mut Tree, request: &Request, socket: Inode) -> Outcome {
-    let address = encode_address(tree.stack().peer_address(socket).ok_or(Errno::ENOTCONN)?);
+    let address = tree.stack().peer_address(socket).ok_or(Errno::ENOTCONN)?;
+    let address = encode_address(tree.stack().socket(socket).family.present(address));
     write_sized(request.memory, request.argument(1), request.argument(2), &address)?;
     Ok(Action::Return(0))
 }
@@ -81,10 +84,11 @@ pub(crate) fn get_option(tree: &mut Tree, request: &Request, inode: Inode) -> Ou
     let size = read_size(request.memory, request.argument(4))?;
     let is_connected = tree.stack().peer_address(inode).is_some();
     let socket = tree.stack().socket(inode);
+    let family = if socket.family == Family::V6 { libc::AF_INET6 } else { libc::AF_INET };
     let (family, kind, protocol) = match (socket.is_tcp(), socket.is_netlink()) {
-        (true, _) => (libc::AF_INET, libc::SOCK_STREAM, IPPROTO_TCP),
+        (true, _) => (family, libc::SOCK_STREAM, IPPROTO_TCP),
         (_, true) => (libc::AF_NETLINK, libc::SOCK_RAW, libc::NETLINK_ROUTE),
-        _ => (libc::AF_INET, libc::SOCK_DGRAM, IPPROTO_UDP),
+        _ => (family, libc::SOCK_DGRAM, IPPROTO_UDP),
     };
     let words = match key {
         (SOL_SOCKET, libc::SO_DOMAIN) => vec![family],

@@ -11,14 +11,14 @@ use nix::libc;
 use super::{datagrams, refuse};
 use crate::linux::calls::buffers::{Layout, Transfer, wait_for_room};
 use crate::linux::kernel::Result;
-use crate::linux::net::interfaces;
+use crate::linux::net::netlink;
 use crate::linux::net::socket::{Inode, State};
 use crate::linux::state::request::{Action, Outcome, Request};
 use crate::linux::state::signals::raise_broken_pipe;
 use crate::linux::state::tree::Tree;
 
 /// The part of a netlink request that determines the answer.
-const NETLINK_REQUEST_BYTES: usize = 32;
+const NETLINK_REQUEST_BYTES: usize = 256;
 
 pub(crate) fn send(
     tree: &mut Tree,
@@ -117,8 +117,9 @@ pub(crate) fn send_file(tree: &mut Tree, request: &mut Request, socket: Inode) -
 
 fn send_netlink_request(tree: &mut Tree, socket: Inode, transfer: &Transfer) -> Result<()> {
     let message = transfer.read(0, NETLINK_REQUEST_BYTES)?;
-    let Some(answer) = interfaces::answer_netlink(&tree.stack().network, &message) else {
-        return Err(refuse(tree, "send (a netlink request other than a dump)", Errno::EOPNOTSUPP));
+    let Some(answer) = netlink::answer(&tree.stack().network, &message) else {
+        let name = "send (a netlink request other than a query of links, addresses or routes)";
+        return Err(refuse(tree, name, Errno::EOPNOTSUPP));
     };
     tree.stack().socket_mut(socket).state = State::Netlink { replies: answer.into() };
     Ok(())

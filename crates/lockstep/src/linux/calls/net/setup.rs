@@ -6,9 +6,12 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::{is_netlink, refuse, simulated_argument};
-use crate::linux::calls::buffers::{encode_address, read_address, read_family, write_sized};
+use crate::linux::calls::buffers::{
+    encode_address, read_address, read_family, read_udp_address, write_sized,
+};
 use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::poll::{WRITABLE, is_non_blocking};
+use crate::linux::net::address::Family;
 use crate::linux::net::socket::{Inode, State};
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::tree::Tree;
@@ -17,8 +20,11 @@ use crate::linux::state::wait::{Awaited, Event, Wait};
 const TYPE_FLAGS: i32 = libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC;
 
 /// The state of a new socket with these arguments, or the error if it is not simulated.
-fn initial_state(request: &Request) -> nix::Result<State> {
-    let [family, kind, protocol] = [0, 1, 2].map(|index| request.int(index));
+fn initial_state(tree: &mut Tree, request: &Request) -> nix::Result<State> {
+    let [mut family, kind, protocol] = [0, 1, 2].map(|index| request.int(index));
+    if family == libc::AF_INET6 && tree.stack().network.is_container {
+        family = libc::AF_INET;
+    }
     match (family, kind & !TYPE_FLAGS, protocol) {
         (libc::AF_INET, libc::SOCK_STREAM, 0 | libc::IPPROTO_TCP) => Ok(State::Unconnected),
         (libc::AF_INET, libc::SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => Ok(State::Udp),
@@ -33,14 +39,13 @@ fn initial_state(request: &Request) -> nix::Result<State> {
 /// Makes the kernel create a Unix socket in place of a network socket.
 pub(crate) fn create_socket(tree: &mut Tree, request: &mut Request) -> Outcome {
     let [family, kind, protocol] = [0, 1, 2].map(|index| request.int(index));
-    let unix_kind = match initial_state(request) {
+    let unix_kind = match initial_state(tree, request) {
         Ok(State::Unconnected) => libc::SOCK_STREAM,
         Ok(_) => libc::SOCK_DGRAM,
         Err(_) if family == libc::AF_UNIX => return Ok(Action::Execute),
         // Many programs probe for these, and fall back to IPv4 and TCP.
-        Err(error) if family == libc::AF_INET6 || protocol == libc::IPPROTO_MPTCP => {
-            return Err(error.into());
-        }
+        Err(error @ Errno::EAFNOSUPPORT) if family == libc::AF_INET6 => return Err(error.into()),
+        Err(error) if protocol == libc::IPPROTO_MPTCP => return Err(error.into()),
         Err(error) => {
             let kind = kind & !TYPE_FLAGS;
             let name = format!("socket (family {family}, type {kind}, protocol {protocol})");
@@ -56,13 +61,17 @@ pub(crate) fn create_socket(tree: &mut Tree, request: &mut Request) -> Outcome {
 
 pub(crate) fn created_socket(tree: &mut Tree, request: &Request, descriptor: i32) -> Outcome {
     let near = tree.tasks.copy(request, descriptor)?;
-    tree.stack().add(&near, initial_state(request)?)?;
+    let family = if request.int(0) == libc::AF_INET6 { Family::V6 } else { Family::V4 };
+    let state = initial_state(tree, request)?;
+    tree.stack().add(&near, family, state)?;
     request.as_executed()
 }
 
 pub(crate) fn bind(tree: &mut Tree, request: &Request, socket: Inode) -> Outcome {
     if !is_netlink(tree, socket) {
-        let address = read_address(request.memory, request.argument(1), request.argument(2))?;
+        let family = tree.stack().socket(socket).family;
+        let address =
+            read_address(request.memory, request.argument(1), request.argument(2), family)?;
         tree.stack().bind(socket, address)?;
     }
     Ok(Action::Return(0))
@@ -78,15 +87,17 @@ pub(crate) fn listen(tree: &mut Tree, request: &mut Request) -> Outcome {
 pub(crate) fn connect(tree: &mut Tree, request: &Request, socket: Inode) -> Outcome {
     let (memory, address) = (request.memory, request.argument(1));
     let is_disconnect = read_family(memory, address)? == libc::AF_UNSPEC;
-    let remote = || read_address(memory, address, request.argument(2));
+    let (length, family) = (request.argument(2), tree.stack().socket(socket).family);
     match tree.stack().socket(socket).state {
         State::Netlink { .. } => {}
         State::Udp => {
+            let remote = || read_udp_address(memory, address, length, family);
             tree.stack().connect_udp(socket, (!is_disconnect).then(remote).transpose()?)?;
         }
         _ if is_disconnect => return Err(refuse(tree, "connect (AF_UNSPEC)", Errno::EINVAL)),
         _ => {
-            let (near, remote) = (tree.tasks.copy(request, request.int(0))?, remote()?);
+            let near = tree.tasks.copy(request, request.int(0))?;
+            let remote = read_address(memory, address, length, family)?;
             let is_blocking = !is_non_blocking(&near);
             let has_timed_out = request.has_timed_out(tree.clock.now_ns);
             let is_awaited = is_blocking && !has_timed_out && !request.is_signaled;

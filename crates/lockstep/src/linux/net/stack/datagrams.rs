@@ -1,7 +1,7 @@
 //! UDP: sending a datagram, and finding the socket that receives it.
 
 use std::cmp::Reverse;
-use std::net::SocketAddrV4;
+use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
@@ -12,8 +12,8 @@ use crate::linux::kernel::sockets;
 use crate::linux::net::options::REUSE_PORT;
 use crate::linux::net::socket::Inode;
 use crate::linux::net::udp::{UdpSocket, charge};
-use crate::linux::net::wire;
-use crate::net::{Datagram, DatagramError};
+use crate::linux::net::{dns, wire};
+use crate::net::{Datagram, DatagramError, Port};
 
 /// The limit on the datagrams that wait for the caller. Sending takes no virtual time, so only this
 /// limit bounds the memory that a flood takes.
@@ -28,8 +28,12 @@ impl Stack {
     pub(crate) fn connect_udp(
         &mut self,
         inode: Inode,
-        remote: Option<SocketAddrV4>,
+        remote: Option<SocketAddr>,
     ) -> nix::Result<()> {
+        // A container has a default route. Programs connect through it to learn their own address.
+        if let Some(remote) = remote.filter(|_| !self.network.is_container) {
+            self.check_reachable(remote.ip())?;
+        }
         let (local, peer) = match remote {
             Some(remote) => self.route(inode, remote).map(|(local, peer)| (local, Some(peer)))?,
             None => (self.udp_mut(inode).requested, None),
@@ -59,26 +63,36 @@ impl Stack {
         &mut self,
         inode: Inode,
         near: &OwnedFd,
-        destination: Option<SocketAddrV4>,
+        destination: Option<SocketAddr>,
         bytes: Vec<u8>,
     ) -> nix::Result<bool> {
         if destination.is_some_and(|address| address.port() == 0) {
             return Err(Errno::EINVAL);
         }
         let destination = destination.or(self.udp_mut(inode).peer).ok_or(Errno::EDESTADDRREQ)?;
+        self.check_reachable(destination.ip())?;
         let (source, destination) = self.route(inode, destination)?;
         let socket = self.udp_mut(inode);
         if let Some(error) = socket.take_error(near).or((!socket.may_send).then_some(Errno::EPIPE))
         {
             return Err(error);
         }
-        let datagram = Datagram::new(source, destination, bytes);
-        if self.is_own(*destination.ip()) {
-            if self.enqueue_datagram(&datagram) == Err(DatagramError::Refused) {
-                self.refuse_datagram(source, destination);
+        if self.is_name_server(destination) {
+            if let Some(reply) = dns::answer(&self.network, &bytes) {
+                let _may_be_dropped = self.enqueue_datagram(destination, source, &reply);
             }
             return Ok(true);
         }
+        if self.is_forwarded(destination.ip(), Port::Udp(destination.port()))? {
+            self.forwarded.insert(source.port(), destination.ip());
+        } else if self.is_own(destination.ip()) {
+            if self.enqueue_datagram(source, destination, &bytes) == Err(DatagramError::Refused) {
+                self.refuse(source, destination);
+            }
+            return Ok(true);
+        }
+        let [source, destination] = self.outbound(source, destination);
+        let datagram = Datagram::new(source, destination, bytes);
         self.outgoing_bytes += charge(datagram.bytes.len());
         let has_room = self.outgoing_bytes <= MAX_OUTGOING_BYTES;
         self.outgoing.extend(has_room.then_some(datagram));
@@ -95,19 +109,39 @@ impl Stack {
         if *datagram.destination.ip() != self.network.address {
             return Err(DatagramError::Refused);
         }
-        self.enqueue_datagram(datagram)
+        let [local, remote] = self.inbound(datagram.destination, datagram.source);
+        self.enqueue_datagram(remote, local, &datagram.bytes)
     }
 
-    fn enqueue_datagram(&mut self, datagram: &Datagram) -> Result<(), DatagramError> {
-        let receiver = self.receiver(datagram.destination, datagram.source);
-        self.udp_mut(receiver.ok_or(DatagramError::Refused)?).push(datagram)?;
+    /// The addresses of a packet from the caller, as the program sees them.
+    fn inbound(&self, local: SocketAddrV4, remote: SocketAddrV4) -> [SocketAddr; 2] {
+        let localhost = self.forwarded.get(&local.port());
+        match localhost.filter(|_| *remote.ip() == Ipv4Addr::LOCALHOST) {
+            Some(&localhost) => [local, remote].map(|it| SocketAddr::new(localhost, it.port())),
+            None => [local.into(), remote.into()],
+        }
+    }
+
+    fn enqueue_datagram(
+        &mut self,
+        source: SocketAddr,
+        destination: SocketAddr,
+        bytes: &[u8],
+    ) -> Result<(), DatagramError> {
+        let receiver = self.receiver(destination, source);
+        self.udp_mut(receiver.ok_or(DatagramError::Refused)?).push(source, bytes)?;
         self.has_news = true;
         Ok(())
     }
 
-    /// Handles ICMP's "port unreachable" for a datagram from `local` to `remote`. Linux reports it
-    /// only to a connected socket.
+    /// Handles another machine's refusal of a datagram from `local` to `remote`.
     pub(crate) fn refuse_datagram(&mut self, local: SocketAddrV4, remote: SocketAddrV4) {
+        let [local, remote] = self.inbound(local, remote);
+        self.refuse(local, remote);
+    }
+
+    /// Handles ICMP's "port unreachable". Linux reports it only to a connected socket.
+    fn refuse(&mut self, local: SocketAddr, remote: SocketAddr) {
         if let Some(inode) = self.receiver(local, remote)
             && self.udp_mut(inode).peer.is_some()
         {
@@ -119,13 +153,13 @@ impl Stack {
     /// The open socket that receives what `remote` sends to `local`. A socket on the exact address
     /// precedes one on all addresses, and then a connected one precedes the others. Among equals,
     /// the remote port selects one with `SO_REUSEPORT`, and otherwise the newest one wins.
-    fn receiver(&self, local: SocketAddrV4, remote: SocketAddrV4) -> Option<Inode> {
+    fn receiver(&self, local: SocketAddr, remote: SocketAddr) -> Option<Inode> {
         wire::await_forks();
         let matches = self.udp.iter().filter_map(|(&inode, udp)| {
             let socket = self.socket(inode);
             let is_exact = socket.local.ip() == local.ip();
             let is_match = socket.local.port() == local.port()
-                && (is_exact || socket.local.ip().is_unspecified())
+                && socket.covers(socket.local.ip(), local.ip())
                 && udp.peer.is_none_or(|peer| peer == remote);
             (is_match && local.port() != 0 && udp.is_open()).then_some((
                 (is_exact, udp.peer.is_some()),
@@ -146,7 +180,7 @@ impl Stack {
         inode: Inode,
         near: &OwnedFd,
         is_peek: bool,
-    ) -> Option<(SocketAddrV4, Vec<u8>)> {
+    ) -> Option<(SocketAddr, Vec<u8>)> {
         self.udp_mut(inode).pop(near, is_peek)
     }
 

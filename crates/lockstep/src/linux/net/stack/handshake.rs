@@ -1,7 +1,7 @@
 //! Establishing connections: `listen`, `connect` and `accept`.
 
 use std::collections::VecDeque;
-use std::net::SocketAddrV4;
+use std::net::{SocketAddr, SocketAddrV4};
 use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
@@ -9,7 +9,7 @@ use nix::errno::Errno;
 use super::Stack;
 use crate::linux::net::socket::{Connection, Inode, Phase, Route, State};
 use crate::linux::net::wire::{self, Wire};
-use crate::net::{Arrival, ConnectionError, ConnectionId, SocketEvent};
+use crate::net::{Arrival, ConnectionError, ConnectionId, Port, SocketEvent};
 
 /// Linux's default limit on a backlog (`somaxconn`).
 const MAX_BACKLOG: u32 = 4096;
@@ -26,6 +26,7 @@ impl Stack {
                 wire::listen(near, inode)?;
                 self.socket_mut(inode).state =
                     State::Listening { backlog: VecDeque::new(), capacity: wanted };
+                self.record_served(inode, Port::Tcp(self.socket(inode).local.port()));
             }
             State::Udp | State::Netlink { .. } => return Err(Errno::EOPNOTSUPP),
             _ => return Err(Errno::EINVAL),
@@ -39,7 +40,7 @@ impl Stack {
         &mut self,
         inode: Inode,
         near: &OwnedFd,
-        remote: SocketAddrV4,
+        remote: SocketAddr,
         is_awaited: bool,
     ) -> nix::Result<()> {
         match &mut self.sockets.get_mut(&inode).ok_or(Errno::EBADF)?.state {
@@ -67,25 +68,38 @@ impl Stack {
         &mut self,
         inode: Inode,
         near: &OwnedFd,
-        remote: SocketAddrV4,
+        remote: SocketAddr,
         is_awaited: bool,
     ) -> nix::Result<()> {
+        self.check_reachable(remote.ip())?;
         let (local, remote) = self.route(inode, remote)?;
+        let route = if self.is_name_server(remote) {
+            Route::NameServer
+        } else if self.is_own(remote.ip())
+            && !self.is_forwarded(remote.ip(), Port::Tcp(remote.port()))?
+        {
+            Route::Loopback(None)
+        } else {
+            Route::Network
+        };
         let state = std::mem::replace(&mut self.socket_mut(inode).state, State::Unconnected);
         let mut wire = match state {
             State::Rejected { wire, .. } => wire,
             _ => self.wiring.attach(near).inspect_err(|_| self.is_exhausted = true)?,
         };
         wire.plug(near)?;
-        let route = if self.is_own(*remote.ip()) { Route::Loopback(None) } else { Route::Network };
         let connection =
             Connection::new(wire, local, remote, route, Phase::Connecting { is_awaited });
         let id = self.add_connection(Connection { socket: Some(inode), ..connection });
         self.socket_mut(inode).state = State::Connected(id);
+        let [local, remote] = self.outbound(local, remote);
         self.emit(route, SocketEvent::Connect { connection: id, local, remote });
         self.update_keep_alive(inode);
-        self.unadmitted.extend((route != Route::Network).then_some(id));
+        self.unadmitted.extend((route == Route::Loopback(None)).then_some(id));
         self.connect_loopback();
+        if route == Route::NameServer {
+            self.run_loopback();
+        }
         Ok(())
     }
 
@@ -117,14 +131,14 @@ impl Stack {
         if *local.ip() != self.network.address {
             return Err(ConnectionError::Refused);
         }
-        self.enqueue(local, remote, Route::Network)
+        self.enqueue(local.into(), remote.into(), Route::Network)
     }
 
     /// Adds an established connection to the backlog of a listener.
     fn enqueue(
         &mut self,
-        local: SocketAddrV4,
-        remote: SocketAddrV4,
+        local: SocketAddr,
+        remote: SocketAddr,
         route: Route,
     ) -> Result<ConnectionId, ConnectionError> {
         wire::await_forks();
@@ -165,20 +179,16 @@ impl Stack {
     }
 
     /// Registers the socket that the kernel has just accepted from a listener, which belongs to the
-    /// oldest connection in the backlog. Returns the remote address.
-    pub(crate) fn accepted(
-        &mut self,
-        listener: Inode,
-        near: &OwnedFd,
-    ) -> nix::Result<SocketAddrV4> {
+    /// oldest connection in the backlog. Returns the remote address, in the socket's family.
+    pub(crate) fn accepted(&mut self, listener: Inode, near: &OwnedFd) -> nix::Result<SocketAddr> {
         let listener = self.socket_mut(listener);
         let State::Listening { backlog, .. } = &mut listener.state else {
             return Err(Errno::EINVAL);
         };
         let id = backlog.pop_front().ok_or(Errno::ECONNABORTED)?;
-        let options = listener.options.clone();
+        let (family, options) = (listener.family, listener.options.clone());
         Wire::prepare(near)?;
-        let inode = self.add(near, State::Connected(id))?;
+        let inode = self.add(near, family, State::Connected(id))?;
         let connection = self.connections.get_mut(&id).ok_or(Errno::ECONNABORTED)?;
         (connection.socket, connection.is_reported) = (Some(inode), true);
         let (local, remote, phase) = (connection.local, connection.remote, connection.phase);
@@ -189,11 +199,11 @@ impl Stack {
             _ => self.update_keep_alive(inode),
         }
         self.connect_loopback();
-        Ok(remote)
+        Ok(family.present(remote))
     }
 
     /// The address of a socket's own end.
-    pub(crate) fn local_address(&self, inode: Inode) -> SocketAddrV4 {
+    pub(crate) fn local_address(&self, inode: Inode) -> SocketAddr {
         self.connection_of(inode).map_or(self.socket(inode).local, |(_, it)| it.local)
     }
 }

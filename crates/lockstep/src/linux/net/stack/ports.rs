@@ -1,15 +1,18 @@
 //! Local addresses: binding, ephemeral ports, and finding the listeners of an address.
 
 use std::collections::BTreeSet;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV4};
 use std::ops::RangeInclusive;
 
 use nix::errno::Errno;
 
 use super::Stack;
 use crate::linux::models::rng::Rng;
-use crate::linux::net::options::{FREE_BIND, REUSE_ADDRESS, REUSE_PORT};
+use crate::linux::net::address::{is_localhost, to_ipv4};
+use crate::linux::net::options::{FREE_BIND, IPV6_ONLY, REUSE_ADDRESS, REUSE_PORT};
 use crate::linux::net::socket::{Inode, Socket};
+use crate::linux::net::udp::UdpSocket;
+use crate::net::Port;
 
 /// Linux's default range of ephemeral ports.
 const EPHEMERAL: RangeInclusive<u16> = 32768..=60999;
@@ -20,9 +23,12 @@ pub(super) fn first_ephemeral(rng: &mut Rng) -> u16 {
 }
 
 impl Stack {
-    pub(crate) fn bind(&mut self, inode: Inode, requested: SocketAddrV4) -> nix::Result<()> {
+    pub(crate) fn bind(&mut self, inode: Inode, requested: SocketAddr) -> nix::Result<()> {
         let mut address = requested;
-        if !self.is_own(*address.ip()) && !self.socket(inode).options.is_on(FREE_BIND) {
+        if address.is_ipv4() && self.socket(inode).options.is_on(IPV6_ONLY) {
+            return Err(Errno::EINVAL);
+        }
+        if !self.is_own(address.ip()) && !self.socket(inode).options.is_on(FREE_BIND) {
             return Err(Errno::EADDRNOTAVAIL);
         }
         if self.socket(inode).local.port() != 0 {
@@ -35,7 +41,37 @@ impl Stack {
         }
         self.socket_mut(inode).local = address;
         self.udp.entry(inode).and_modify(|socket| socket.requested = requested);
+        if self.socket(inode).is_udp() && requested.port() != 0 {
+            self.record_served(inode, Port::Udp(requested.port()));
+        }
         Ok(())
+    }
+
+    pub(super) fn record_served(&mut self, inode: Inode, port: Port) {
+        let socket = self.socket(inode);
+        let is_reachable = socket.covers(socket.local.ip(), self.network.address.into());
+        *self.served_ports.entry(port).or_default() |= is_reachable;
+    }
+
+    /// Whether traffic for an address of this machine goes to the caller, because it is for
+    /// `localhost` and no socket here serves its port.
+    pub(super) fn is_forwarded(&mut self, address: IpAddr, port: Port) -> nix::Result<bool> {
+        if !self.network.forwards_localhost || !is_localhost(address) {
+            return Ok(false);
+        }
+        let is_served = |stack: &Stack| {
+            stack.sockets.iter().any(|(inode, socket)| match port {
+                Port::Tcp(port) => socket.local.port() == port && socket.is_listening(),
+                Port::Udp(port) => {
+                    socket.local.port() == port
+                        && stack.udp.get(inode).is_some_and(UdpSocket::is_open)
+                }
+            })
+        };
+        if matches!(port, Port::Tcp(_)) && is_served(self) {
+            self.sweep()?;
+        }
+        Ok(!is_served(self))
     }
 
     /// Gives a socket an ephemeral port, unless it has a port.
@@ -59,7 +95,7 @@ impl Stack {
     }
 
     /// Fails with `EADDRINUSE` if another open socket prevents this one from using an address.
-    pub(super) fn check_available(&mut self, own: Inode, address: SocketAddrV4) -> nix::Result<()> {
+    pub(super) fn check_available(&mut self, own: Inode, address: SocketAddr) -> nix::Result<()> {
         let is_taken = |stack: &Stack| {
             let socket = stack.socket(own);
             let mut others = stack.sockets.iter().filter(|&(&inode, _)| inode != own);
@@ -74,14 +110,15 @@ impl Stack {
     /// The listeners for a connection, in the order in which to try them; some may be closed. A
     /// listener on the exact address precedes one on all addresses. With `SO_REUSEPORT`, the remote
     /// port selects among equals.
-    pub(super) fn listeners(&self, local: SocketAddrV4, remote: SocketAddrV4) -> Vec<Inode> {
+    pub(super) fn listeners(&self, local: SocketAddr, remote: SocketAddr) -> Vec<Inode> {
         let mut listeners = Vec::new();
-        for address in [*local.ip(), Ipv4Addr::UNSPECIFIED] {
-            let address = SocketAddrV4::new(address, local.port());
+        for address in [local.ip(), Ipv4Addr::UNSPECIFIED.into(), Ipv6Addr::UNSPECIFIED.into()] {
+            let address = SocketAddr::new(address, local.port());
             let mut group = self
                 .sockets
                 .iter()
                 .filter(|(_, socket)| socket.is_listening() && socket.local == address)
+                .filter(|(_, socket)| socket.covers(address.ip(), local.ip()))
                 .map(|(&inode, socket)| (socket.number, inode))
                 .collect::<Vec<_>>();
             group.sort_unstable();
@@ -97,42 +134,66 @@ impl Stack {
     pub(crate) fn listening_addresses(&self) -> Vec<SocketAddrV4> {
         let open = self.wiring.open_sockets().unwrap_or_default();
         let sockets = open.iter().filter_map(|inode| self.sockets.get(inode));
-        let addresses = sockets.filter(|socket| socket.is_listening()).map(|socket| socket.local);
+        let addresses = sockets.filter(|socket| socket.is_listening()).map(|socket| {
+            let SocketAddr::V6(local) = socket.local else { return to_ipv4(socket.local) };
+            match socket.covers((*local.ip()).into(), self.network.address.into()) {
+                true => SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, local.port()),
+                false => to_ipv4(socket.local),
+            }
+        });
         addresses.collect::<BTreeSet<_>>().into_iter().collect()
+    }
+
+    /// Fails unless an address belongs to this machine or to another host.
+    pub(super) fn check_reachable(&self, address: IpAddr) -> nix::Result<()> {
+        (self.is_own(address) || self.is_listed(address)).then_some(()).ok_or(Errno::ENETUNREACH)
     }
 
     /// Binds a socket that is about to send to `remote`, and returns the addresses of both ends.
     pub(super) fn route(
         &mut self,
         inode: Inode,
-        mut remote: SocketAddrV4,
-    ) -> nix::Result<(SocketAddrV4, SocketAddrV4)> {
+        mut remote: SocketAddr,
+    ) -> nix::Result<(SocketAddr, SocketAddr)> {
+        let (socket, own) = (self.socket(inode), IpAddr::from(self.network.address));
+        let bound = socket.local.ip();
+        let localhost: IpAddr = match remote.is_ipv4() || bound.is_ipv4() {
+            true => Ipv4Addr::LOCALHOST.into(),
+            false => Ipv6Addr::LOCALHOST.into(),
+        };
         if remote.ip().is_unspecified() {
-            remote.set_ip(Ipv4Addr::LOCALHOST);
+            remote.set_ip(localhost);
         }
-        let (own, is_loopback) = (self.network.address, self.is_own(*remote.ip()));
-        if !is_loopback && !self.is_listed(*remote.ip()) {
+        let is_loopback = self.is_own(remote.ip());
+        let source = match bound {
+            _ if !bound.is_unspecified() => bound,
+            _ if is_loopback && remote.ip() != own => localhost,
+            _ => own,
+        };
+        if source.is_ipv4() != remote.is_ipv4() || !socket.covers(bound, source) {
             return Err(Errno::ENETUNREACH);
         }
-        let source = match *self.socket(inode).local.ip() {
-            Ipv4Addr::UNSPECIFIED if is_loopback && *remote.ip() != own => Ipv4Addr::LOCALHOST,
-            Ipv4Addr::UNSPECIFIED => own,
-            bound if bound == own || is_loopback => bound,
-            // A loopback address can't be the source of a packet to another host.
-            _ => return Err(Errno::EINVAL),
-        };
+        // A loopback address can't be the source of a packet to another host.
+        if source != own && !is_loopback {
+            return Err(Errno::EINVAL);
+        }
         self.bind_implicitly(inode)?;
-        Ok((SocketAddrV4::new(source, self.socket(inode).local.port()), remote))
+        Ok((SocketAddr::new(source, self.socket(inode).local.port()), remote))
+    }
+
+    /// The addresses of a packet to another host, as the caller sees them.
+    pub(super) fn outbound(&self, local: SocketAddr, remote: SocketAddr) -> [SocketAddrV4; 2] {
+        [SocketAddrV4::new(self.network.address, local.port()), to_ipv4(remote)]
     }
 }
 
 /// Whether `other` prevents `socket` from using an address.
-fn conflicts(socket: &Socket, address: SocketAddrV4, other: &Socket) -> bool {
+fn conflicts(socket: &Socket, address: SocketAddr, other: &Socket) -> bool {
     let (ours, theirs) = (address.ip(), other.local.ip());
     let both = |option| socket.options.is_on(option) && other.options.is_on(option);
     other.local.port() == address.port()
         && other.is_tcp() == socket.is_tcp()
-        && (ours == theirs || ours.is_unspecified() || theirs.is_unspecified())
+        && (socket.covers(ours, theirs) || other.covers(theirs, ours))
         && !both(REUSE_PORT)
         && (!both(REUSE_ADDRESS) || other.is_listening())
 }

@@ -1,15 +1,26 @@
 //! Reads the table `[client]` or `[test]`.
 
+use glomers_protocol::NodeId;
 use toml::de::DeTable;
 
 use super::{Reader, TASK_TIMEOUT};
 use crate::plan::cluster_file::definition::{
     CHECK, Clients, Driver, Environment, Faults, RUN, Role, SETUP, Task, TestOptions,
 };
-use crate::plan::document::{Key, Mistake};
+use crate::plan::document::{Item, Key, Mistake, advice};
 
-const TEST_KEYS: [&str; 9] =
-    [RUN, CHECK, SETUP, "env", "directory", "timeout", "allow-failure", "repeat", "faults"];
+const TEST_KEYS: [&str; 10] = [
+    RUN,
+    CHECK,
+    SETUP,
+    "env",
+    "directory",
+    "timeout",
+    "allow-failure",
+    "repeat",
+    "faults",
+    "localhost",
+];
 
 impl Reader<'_> {
     /// The driver of a file. A test also adds its own role.
@@ -85,6 +96,7 @@ impl Reader<'_> {
             allowed_messages: messages.into_iter().map(|(text, _)| text).collect(),
             allows_failure: listed.is_some() || self.flag(table, "allow-failure")? == Some(true),
             runs_once: self.flag(table, "repeat")? == Some(false),
+            localhost: table.get("localhost").map_or(Ok(Vec::new()), |it| self.hosts(it))?,
         };
         match table.get("allow-failure") {
             Some(value) if options.allows_failure && !options.has_check => Err(self.error(
@@ -93,6 +105,18 @@ impl Reader<'_> {
             )),
             _ => Ok(options),
         }
+    }
+
+    /// A list of the names of hosts.
+    fn hosts(&self, value: &Item<'_>) -> Result<Vec<NodeId>, Mistake> {
+        let known: Vec<&str> = self.nodes.iter().map(NodeId::as_str).collect();
+        let host =
+            |(name, span): (String, _)| match known.contains(&name.as_str()) {
+                true => Ok(name.into()),
+                false => Err(self
+                    .error(span, format!("there is no host `{name}`. {}", advice(&name, &known)))),
+            };
+        self.names(value)?.into_iter().map(host).collect()
     }
 
     /// The command `run` of a table, with its environment.

@@ -1,0 +1,136 @@
+//! Published ports: `localhost` leads a test to the one machine that serves a port.
+//!
+//! A machine serves a port from the time that it first listens there, also while it is down. After
+//! the translation here, the traffic is the same as if the test had used that machine's name.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{Ipv4Addr, SocketAddrV4};
+
+use glomers_lockstep::Process;
+use glomers_lockstep::net::{Datagram, Port, ServedPorts};
+use glomers_node::{NodeId, Time};
+use glomers_protocol::text::list;
+
+use super::Stack;
+use super::machines::MachineIndex;
+use crate::ids::HostIndex;
+use crate::model_limit::{Deviation, ModelLimit};
+
+/// How many hosts a message lists.
+const MAX_LISTED: usize = 4;
+
+#[derive(Debug, Default)]
+pub(crate) struct Localhost {
+    preferred: Vec<NodeId>,
+    /// A port keeps the machine that it first led to.
+    published: BTreeMap<Port, MachineIndex>,
+    /// The real source and destination of the datagrams that were sent to `localhost`.
+    flows: BTreeSet<(SocketAddrV4, SocketAddrV4)>,
+    /// The last connection to a port that no machine had served.
+    pub(crate) last_refusal: Option<(Time, u16)>,
+}
+
+impl Localhost {
+    pub(super) fn new(preferred: Vec<NodeId>) -> Self {
+        Self { preferred, ..Self::default() }
+    }
+
+    /// The address by which the socket at `local` knows `remote`.
+    pub(super) fn alias(&self, local: SocketAddrV4, remote: SocketAddrV4) -> SocketAddrV4 {
+        match self.flows.contains(&(local, remote)) {
+            true => SocketAddrV4::new(Ipv4Addr::LOCALHOST, remote.port()),
+            false => remote,
+        }
+    }
+}
+
+impl Stack<'_> {
+    /// The machine that a host reaches at a port of an address.
+    pub(super) fn destination(
+        &mut self,
+        host: HostIndex,
+        address: Ipv4Addr,
+        port: Port,
+    ) -> Option<MachineIndex> {
+        if address != Ipv4Addr::LOCALHOST {
+            return self.transport.machines.at(address);
+        }
+        let known = self.transport.localhost.published.get(&port).copied();
+        known.or_else(|| self.publish(host, port))
+    }
+
+    /// Addresses a datagram to the machine that it reaches. Refuses it if there is none.
+    pub(super) fn address_datagram(
+        &mut self,
+        host: HostIndex,
+        packet: &mut Datagram,
+    ) -> Option<MachineIndex> {
+        let Datagram { source, destination, .. } = *packet;
+        let Some(to) = self.destination(host, *destination.ip(), Port::Udp(destination.port()))
+        else {
+            self.hosts[host.slot()].lockstep_mut()?.refuse_datagram(source, destination);
+            self.transport.woken.push(host);
+            return None;
+        };
+        packet.destination.set_ip(self.transport.machines[to].address);
+        let (flows, flow) = (&mut self.transport.localhost.flows, (source, packet.destination));
+        if packet.destination == destination {
+            flows.remove(&flow);
+        } else {
+            flows.insert(flow);
+        }
+        Some(to)
+    }
+
+    /// The ports that a machine's hosts have served so far.
+    pub(super) fn served_ports(&self, index: MachineIndex) -> ServedPorts {
+        let machine = &self.transport.machines[index];
+        let process = machine.host.and_then(|host| self.hosts[host.slot()].lockstep());
+        let mut ports = process.map(Process::served_ports).unwrap_or_default();
+        for (&port, &was_reachable) in &machine.served_ports {
+            *ports.entry(port).or_default() |= was_reachable;
+        }
+        ports
+    }
+
+    /// Chooses the machine for a port. If the port is served only at loopback addresses, one of
+    /// those machines gets the traffic, and explains why it refuses it.
+    fn publish(&mut self, test: HostIndex, port: Port) -> Option<MachineIndex> {
+        let machines = &self.transport.machines;
+        let others = machines.indices().filter(|&index| machines[index].host != Some(test));
+        let (reachable, unreachable): (Vec<_>, Vec<_>) = others
+            .filter_map(|index| Some((index, *self.served_ports(index).get(&port)?)))
+            .partition(|&(_, is_reachable)| is_reachable);
+        let preferred =
+            self.transport.localhost.preferred.iter().find_map(|name| {
+                reachable.iter().find(|&&(index, _)| machines[index].name == *name)
+            });
+        match (preferred, &reachable[..]) {
+            (Some(&(index, _)), _) | (None, &[(index, _)]) => {
+                self.transport.localhost.published.insert(port, index);
+                Some(index)
+            }
+            (None, []) => {
+                if let (Port::Tcp(port), []) = (port, &unreachable[..]) {
+                    self.transport.localhost.last_refusal = Some((self.now, port));
+                }
+                unreachable.first().map(|&(index, _)| index)
+            }
+            (None, [(first, _), ..]) => {
+                let (Port::Tcp(number) | Port::Udp(number)) = port;
+                let names = reachable.iter().map(|&(index, _)| machines[index].name.to_string());
+                let description = format!(
+                    "it could not reach localhost:{number}, because {} listen on that port. Use \
+                     a host's name, or choose one with `localhost = [\"{}\"]` in [test]",
+                    list(names, MAX_LISTED),
+                    machines[*first].name,
+                );
+                let host = self.network.endpoint(test);
+                let limit =
+                    ModelLimit::new(host.id.clone(), self.now, Deviation::LostTraffic, description);
+                self.records.model_limit(host, limit);
+                None
+            }
+        }
+    }
+}
