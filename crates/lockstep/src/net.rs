@@ -27,10 +27,11 @@
 //! - `/etc/hosts`, the host name and the network interfaces (`lo` and `eth0`) describe the
 //!   simulated machine. There is no DNS server.
 //! - There is no IPv6 (`EAFNOSUPPORT`), so servers fall back to IPv4.
-//! - A UDP socket buffers 208 KiB, and drops what doesn't fit. There is no broadcast or multicast.
+//! - A UDP socket buffers 208 KiB by default, and drops what doesn't fit. There is no broadcast or
+//!   multicast.
 //! - Writes are trapped, so a write to a full socket or pipe waits in virtual time.
-//! - Ports have no `TIME_WAIT` state. Options that tune TCP, such as buffer sizes and
-//!   `TCP_USER_TIMEOUT`, are stored but have no effect.
+//! - Ports have no `TIME_WAIT` state. Buffer sizes and timeouts apply. Options that tune packets,
+//!   such as `TCP_NODELAY`, are only stored.
 //!
 //! A [`Notice::UnsupportedCall`](crate::Notice::UnsupportedCall) names anything else that the
 //! program tries, such as urgent data or a raw socket.
@@ -41,6 +42,7 @@ use std::time::Duration;
 
 /// The maximum number of bytes that one end of a connection sends without an
 /// [acknowledgment](crate::Process::acknowledge). Further writes block, or fail with `EAGAIN`.
+/// `SO_SNDBUF` replaces it.
 pub const WINDOW_BYTES: usize = 256 << 10;
 
 /// A machine's own address and name, and the hosts that it can reach.
@@ -160,6 +162,50 @@ pub enum SocketEvent {
         /// `None` if keep-alive is off, which is the default.
         settings: Option<KeepAlive>,
     },
+    /// It changed other settings that the caller must apply.
+    #[doc(hidden)]
+    Tuned { connection: ConnectionId, tuning: Tuning },
+    /// Its `TCP_USER_TIMEOUT` expired while the other end accepted no data. The other end is not
+    /// notified. This is the connection's last event.
+    #[doc(hidden)]
+    TimedOut { connection: ConnectionId },
+}
+
+/// The settings of one end of a connection, other than keep-alive, that the caller must apply.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Tuning {
+    /// How long `connect` tries.
+    pub connect_timeout: Duration,
+    /// How long data may be retransmitted, and keep-alive probes may be unanswered.
+    pub user_timeout: Option<Duration>,
+    /// Whether Linux's `close` would wait for the last acknowledgment (`SO_LINGER`).
+    pub lingers: bool,
+    /// The caller must acknowledge received bytes once there are this many.
+    pub update_bytes: usize,
+}
+
+impl Tuning {
+    /// Linux's first retransmission timeout for data on a fast network. The user timeout starts
+    /// after it.
+    pub const MIN_RTO: Duration = Duration::from_millis(200);
+    /// A limit's description, for a socket that lingers while its data is stuck.
+    pub const LINGER_LIMIT: &str = "it closed a socket with SO_LINGER while its data was stuck; \
+        Linux would have blocked that call, but it returned at once";
+}
+
+impl Default for Tuning {
+    fn default() -> Tuning {
+        Tuning {
+            // The effect of `tcp_syn_retries = 6`.
+            connect_timeout: Duration::from_secs(127),
+            user_timeout: None,
+            lingers: false,
+            // Each acknowledgment costs the sender a step.
+            update_bytes: WINDOW_BYTES / 4,
+        }
+    }
 }
 
 impl SocketEvent {
@@ -172,6 +218,8 @@ impl SocketEvent {
             | SocketEvent::Close { connection }
             | SocketEvent::Reset { connection }
             | SocketEvent::Received { connection, .. }
+            | SocketEvent::Tuned { connection, .. }
+            | SocketEvent::TimedOut { connection }
             | SocketEvent::KeepAlive { connection, .. } => connection,
         }
     }

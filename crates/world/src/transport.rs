@@ -108,6 +108,7 @@ enum TimerKind {
     /// The first segment that the side has sent may be able to pass.
     Transit,
     ConnectTimeout,
+    UserTimeout,
     KeepAlive,
 }
 
@@ -152,6 +153,7 @@ impl Stack<'_> {
         self.update(number, |stack, stream| match kind {
             TimerKind::Transit => stack.advance(stream, side),
             TimerKind::ConnectTimeout => stack.check_connect(stream),
+            TimerKind::UserTimeout => stack.check_user_timeout(stream, side),
             TimerKind::KeepAlive => stack.probe(stream, side),
         });
     }

@@ -21,5 +21,5 @@ pub(super) mod netlink;
 pub(super) mod options;
 pub(super) mod socket;
 pub(super) mod stack;
-mod udp;
+pub(super) mod udp;
 mod wire;

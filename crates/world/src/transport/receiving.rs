@@ -56,6 +56,12 @@ impl Stack<'_> {
             | (Payload::SynAck | Payload::Data(_) | Payload::Fin, EndState::Forgotten) => {
                 self.send_reset(stream, side);
             }
+            // The end may have timed out on a closed window, of which its peer learns only now.
+            (Payload::WindowUpdate(_), EndState::Forgotten)
+                if stream.end(side).tuning.user_timeout.is_some() =>
+            {
+                self.send_reset(stream, side);
+            }
             _ => {}
         }
         Ok(())

@@ -3,18 +3,15 @@
 use std::net::SocketAddrV4;
 use std::time::Duration;
 
-use glomers_lockstep::net::{ConnectionError, ConnectionId, Port, SocketEvent, WINDOW_BYTES};
+use glomers_lockstep::net::{ConnectionError, ConnectionId, Port, SocketEvent};
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::Stack;
 use super::stream::{End, EndState, Payload, Stream};
-use super::timeouts::CONNECT_TIMEOUT;
-use super::{Stack, TimerKind};
 use crate::connection::{Connection, ConnectionEvent, ResetCause, Side};
 use crate::ids::HostIndex;
 use crate::records;
 
-/// A receiver reopens the window in steps of this size, since each update costs the sender a step.
-const WINDOW_UPDATE_BYTES: usize = WINDOW_BYTES / 4;
 /// Half of all splits fall within this many bytes of the start, where a message has its header.
 const HEADER_BYTES: usize = 16;
 /// The probability that the rest of a split write is split again.
@@ -69,8 +66,7 @@ impl Stack<'_> {
         self.record(&stream, ConnectionEvent::Opened);
         self.set_state(&mut stream, Side::Initiator, EndState::Connecting(host, id));
         self.send(&mut stream, Side::Initiator, Payload::Syn);
-        let deadline = self.now + CONNECT_TIMEOUT;
-        self.set_timer(deadline, &stream, Side::Initiator, TimerKind::ConnectTimeout);
+        self.watch_connect(&stream);
         self.transport.streams.insert(number, Box::new(stream));
         self.transport.next_number += 1;
     }
@@ -83,21 +79,30 @@ impl Stack<'_> {
                 self.record(stream, ConnectionEvent::Closed { from: side });
                 self.send(stream, side, Payload::Fin);
             }
-            SocketEvent::Close { .. } => self.set_state(stream, side, EndState::Closed),
+            SocketEvent::Close { .. } => {
+                self.set_state(stream, side, EndState::Closed);
+                self.check_linger(stream, side);
+            }
             SocketEvent::Reset { .. } => self.abort(stream, side, ResetCause::Aborted(side)),
             SocketEvent::Received { bytes, .. } => {
-                let pending = &mut stream.end_mut(side).unacknowledged_bytes;
-                *pending += bytes;
-                if *pending >= WINDOW_UPDATE_BYTES {
-                    let update = Payload::WindowUpdate(std::mem::take(pending));
-                    self.send(stream, side, update);
-                }
+                stream.end_mut(side).unacknowledged_bytes += bytes;
+                self.update_window(stream, side);
             }
+            SocketEvent::Tuned { tuning, .. } => self.tune(stream, side, tuning),
+            SocketEvent::TimedOut { .. } => self.time_out(stream, side),
             SocketEvent::KeepAlive { settings, .. } => {
                 stream.end_mut(side).keep_alive = settings;
                 self.restart_keep_alive(stream, side);
             }
             _ => {}
+        }
+    }
+
+    /// Acknowledges what an end has received, once that is as much as its peer needs.
+    pub(super) fn update_window(&mut self, stream: &mut Stream, side: Side) {
+        if stream.end(side).unacknowledged_bytes >= stream.end(side.peer()).tuning.update_bytes {
+            let bytes = std::mem::take(&mut stream.end_mut(side).unacknowledged_bytes);
+            self.send(stream, side, Payload::WindowUpdate(bytes));
         }
     }
 

@@ -2,14 +2,18 @@
 
 use std::collections::VecDeque;
 use std::net::SocketAddrV4;
+use std::time::Duration;
 
-use glomers_lockstep::net::{ConnectionId, KeepAlive};
+use glomers_lockstep::net::{ConnectionId, KeepAlive, Tuning};
 use glomers_node::Time;
 
 use super::machines::MachineIndex;
 use crate::connection::{Connection, ResetCause, Side};
 use crate::ids::HostIndex;
 use crate::network::{Route, RuleId};
+
+/// The effect of `tcp_retries2 = 15`.
+const RETRANSMISSION_TIMEOUT: Duration = Duration::from_millis(924_600);
 
 #[derive(Debug)]
 pub(super) struct Stream {
@@ -33,6 +37,11 @@ pub(super) struct End {
     /// The bytes that it has received since its last window update.
     pub(super) unacknowledged_bytes: usize,
     pub(super) keep_alive: Option<KeepAlive>,
+    pub(super) tuning: Tuning,
+    /// When the initiator called `connect`.
+    pub(super) opened_at: Time,
+    /// The time of its current timer for the user timeout.
+    pub(super) expires_at: Option<Time>,
     /// When it last received data or an acknowledgment.
     pub(super) last_heard: Time,
     /// The unanswered keep-alive probes since then.
@@ -132,6 +141,9 @@ impl End {
             has_sent_fin: false,
             unacknowledged_bytes: 0,
             keep_alive: None,
+            tuning: Tuning::default(),
+            opened_at: now,
+            expires_at: None,
             last_heard: now,
             probe_count: 0,
             probe_at: None,
@@ -143,6 +155,11 @@ impl End {
             EndState::Connecting(host, id) | EndState::Open(host, id) => Some((host, id)),
             EndState::Unopened | EndState::Closed | EndState::Forgotten => None,
         }
+    }
+
+    /// How long it retransmits data.
+    pub(super) fn retransmission_timeout(&self) -> Duration {
+        self.tuning.user_timeout.map_or(RETRANSMISSION_TIMEOUT, |it| Tuning::MIN_RTO + it)
     }
 
     pub(super) fn hear(&mut self, now: Time) {

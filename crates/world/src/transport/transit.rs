@@ -3,17 +3,17 @@
 
 use std::time::Duration;
 
+use glomers_lockstep::net::Tuning;
 use glomers_node::Time;
 
 use super::stream::{EndState, Payload, Segment, Stream};
-use super::timeouts::RETRANSMISSION_TIMEOUT;
 use super::{Stack, TimerKind};
 use crate::connection::{ConnectionEvent, Side};
 use crate::network::{MIN_SEGMENT_LATENCY, Passage, RuleId};
 
 /// Linux's first retransmission timeout (RTO) for data on a fast network. It doubles with each
 /// retransmission.
-const MIN_RTO: Duration = Duration::from_millis(200);
+const MIN_RTO: Duration = Tuning::MIN_RTO;
 /// Its first RTO during the handshake.
 const HANDSHAKE_RTO: Duration = Duration::from_secs(1);
 const MAX_RTO: Duration = Duration::from_secs(120);
@@ -40,6 +40,7 @@ impl Stack<'_> {
         if segments.len() == 1 {
             self.wake_at(due, stream, from);
         }
+        self.watch_user_timeout(stream, from);
     }
 
     /// Delivers the segments of one direction that are due, as far as they can pass.
@@ -101,7 +102,7 @@ impl Stack<'_> {
     }
 
     /// Whether a partition stops the acknowledgments for what `from` sends.
-    fn is_reverse_cut(&mut self, stream: &Stream, from: Side) -> bool {
+    pub(super) fn is_reverse_cut(&mut self, stream: &Stream, from: Side) -> bool {
         self.network.passage(self.now, stream.route(from.peer())) == Passage::Cut
     }
 
@@ -173,7 +174,9 @@ impl Stack<'_> {
         if matches!(first.payload, Payload::Reset | Payload::Refusal) {
             return false;
         }
-        if first.payload.is_in_sequence() && self.now >= first.sent_at + RETRANSMISSION_TIMEOUT {
+        if first.payload.is_in_sequence()
+            && self.now >= first.sent_at + end.retransmission_timeout()
+        {
             self.time_out(stream, from);
         } else if end.state != EndState::Forgotten || end.outgoing.holder.is_some() {
             return false;
@@ -196,7 +199,9 @@ impl Stack<'_> {
         if !std::mem::replace(&mut stream.queue(from).is_held, true) {
             self.record(stream, ConnectionEvent::Held { from });
         }
-        let deadline = stream.queue(from).segments[0].sent_at + RETRANSMISSION_TIMEOUT;
+        self.check_linger(stream, from);
+        let end = stream.end(from);
+        let deadline = end.outgoing.segments[0].sent_at + end.retransmission_timeout();
         if deadline > self.now {
             self.wake_at(deadline, stream, from);
         }

@@ -29,7 +29,7 @@ impl World {
     ///   retransmitted. Timeouts and keep-alive work as on Linux.
     /// - A kill closes the host's sockets. If it also discards unsynced data, it is a power
     ///   failure: the machine answers nothing until its restart.
-    /// - A sender blocks when 256 KiB are in flight.
+    /// - A sender blocks when 256 KiB are in flight, or as much as its `SO_SNDBUF` allows.
     /// - Rules drop, delay and copy datagrams as they do messages.
     #[expect(clippy::needless_pass_by_value, reason = "the signature is released")]
     pub fn enable_tcp(&mut self, options: TcpOptions) {

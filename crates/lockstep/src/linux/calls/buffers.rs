@@ -23,6 +23,9 @@ const IPV6_ADDRESS_BYTES: i32 = 24;
 const NAME_LENGTH_AT: u64 = 8;
 const CONTROL_LENGTH_AT: u64 = 40;
 const FLAGS_AT: u64 = 48;
+/// The size of `struct cmsghdr`, and the kernel's limit on the control messages of one call.
+const CONTROL_HEADER_BYTES: usize = 16;
+const MAX_CONTROL_BYTES: u64 = 128 << 10;
 /// The kernel's limit on the size of one transfer.
 const MAX_TRANSFER_BYTES: u64 = 0x7fff_f000;
 
@@ -39,6 +42,9 @@ pub(crate) enum Layout {
     Message,
 }
 
+/// The level and type of a control message, and its data.
+pub(super) type ControlMessage = ((i32, i32), Vec<u8>);
+
 /// The arguments of a call that sends or receives.
 pub(crate) struct Transfer {
     memory: Memory,
@@ -52,6 +58,8 @@ pub(crate) struct Transfer {
     /// The length of the socket address; for `recvfrom`, the location of that length.
     name_length: u64,
     pub(super) has_control_data: bool,
+    /// The location and length of the control messages.
+    control: [u64; 2],
     /// The location of the `struct msghdr`, if the call has one.
     header: Option<u64>,
 }
@@ -81,6 +89,7 @@ impl Transfer {
             name: 0,
             name_length: 0,
             has_control_data: false,
+            control: [0; 2],
             header: None,
         }
     }
@@ -103,12 +112,13 @@ impl Transfer {
 
     /// The arguments in the `struct msghdr` at this location.
     pub(super) fn of_message(memory: Memory, header: u64, flags: i32) -> Result<Transfer> {
-        let [name, name_length, vector, count, _, control_length] = memory.words(header)?;
+        let [name, name_length, vector, count, control, control_length] = memory.words(header)?;
         Ok(Transfer {
             flags,
             name,
             name_length: u64::from(name_length as u32),
             has_control_data: control_length > 0,
+            control: [control, control_length],
             header: Some(header),
             ..Transfer::of_memory(memory, [vector, count], true)?
         })
@@ -168,6 +178,42 @@ impl Transfer {
         self.memory.write(header + CONTROL_LENGTH_AT, &[0; 8])?;
         self.memory.write_i32(header + FLAGS_AT, flags)?;
         write_sized(self.memory, self.name, header + NAME_LENGTH_AT, sender)
+    }
+
+    /// The control messages of a send.
+    pub(super) fn read_control(&self) -> Result<Vec<ControlMessage>> {
+        let bytes = match self.control {
+            [_, 0] => return Ok(Vec::new()),
+            [_, length] if length > MAX_CONTROL_BYTES => return Err(Errno::ENOBUFS.into()),
+            [address, length] => self.memory.vec(address, length as usize)?,
+        };
+        let (mut messages, mut rest) = (Vec::new(), &bytes[..]);
+        while let &[length, _, level, kind, ..] = rest.as_chunks::<4>().0 {
+            let length = u32::from_ne_bytes(length) as usize;
+            let data = rest.get(CONTROL_HEADER_BYTES..length).ok_or(Errno::EINVAL)?;
+            messages.push(((i32::from_ne_bytes(level), i32::from_ne_bytes(kind)), data.to_vec()));
+            rest = rest.get(length.next_multiple_of(8)..).unwrap_or_default();
+        }
+        Ok(messages)
+    }
+
+    /// Adds control messages to a message that has been received, as far as they fit.
+    pub(super) fn write_control(&self, messages: &[ControlMessage]) -> Result<()> {
+        let Some(header) = self.header.filter(|_| !messages.is_empty()) else { return Ok(()) };
+        let ([address, room], mut bytes) = (self.control, Vec::new());
+        for ((level, kind), data) in messages {
+            let length = CONTROL_HEADER_BYTES + data.len();
+            if (bytes.len() + length) as u64 > room {
+                let flags = self.memory.i32(header + FLAGS_AT)?;
+                self.memory.write_i32(header + FLAGS_AT, flags | libc::MSG_CTRUNC)?;
+                break;
+            }
+            let (level, kind) = (level.to_ne_bytes(), kind.to_ne_bytes());
+            bytes.extend([&length.to_ne_bytes()[..], &level, &kind, data].concat());
+            bytes.resize(bytes.len().next_multiple_of(8).min(room as usize), 0);
+        }
+        self.memory.write(address, &bytes)?;
+        self.memory.write_words(header + CONTROL_LENGTH_AT, [bytes.len() as u64])
     }
 }
 

@@ -3,8 +3,10 @@
 //! - `setup`: creating, binding, connecting and accepting;
 //! - `queries`: addresses, options, interfaces and the host name;
 //! - `send`, `receive`: transferring data;
-//! - `datagrams`: the same for UDP.
+//! - `datagrams`: the same for UDP;
+//! - `control`: control messages.
 
+mod control;
 pub(super) mod datagrams;
 pub(super) mod queries;
 pub(super) mod receive;

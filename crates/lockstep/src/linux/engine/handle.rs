@@ -145,6 +145,7 @@ impl Tree {
             return Some(now_ns);
         }
         let waits = self.tasks.threads.values().filter_map(Thread::deadline_ns);
+        let waits = waits.chain(self.net.as_ref().and_then(|stack| stack.deadline_ns(now_ns)));
         waits.chain(self.timers.deadline_ns()).chain(self.storage.deadline_ns(now_ns)).min()
     }
 

@@ -86,9 +86,11 @@ fn unchecked(tree: &mut Tree, is_kind: impl Fn(&Event) -> bool) -> Vec<Id> {
 fn poll_sockets(tree: &mut Tree) -> Result<(), StepError> {
     if let Some(stack) = &mut tree.net {
         stack.poll();
+        stack.advance(tree.clock.now_ns);
         tree.scheduler.epoch += u64::from(std::mem::take(&mut stack.has_news));
-        if stack.is_exhausted {
-            tree.notice(Notice::TooManyConnections);
+        let exhaustion = stack.is_exhausted.then_some(Notice::TooManyConnections);
+        for notice in std::mem::take(&mut stack.notices).into_iter().chain(exhaustion) {
+            tree.notice(notice);
         }
     }
     // Trapped writes empty the output pipes, but can't end the step.

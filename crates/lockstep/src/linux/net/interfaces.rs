@@ -11,8 +11,9 @@ use crate::net::Network;
 pub(crate) const REQUEST_BYTES: usize = 40;
 const NAME_BYTES: usize = 16;
 /// The indices of `lo` and `eth0`.
-pub(super) const LOOPBACK: u32 = 1;
-pub(super) const ETHERNET: u32 = 2;
+pub(crate) const LOOPBACK: u32 = 1;
+pub(crate) const ETHERNET: u32 = 2;
+pub(super) const ETHERNET_MTU: u16 = 1500;
 const SUBNET_BITS: u8 = 16;
 
 pub(super) struct Interface {
@@ -72,7 +73,7 @@ pub(super) fn interfaces(network: &Network) -> [Interface; 2] {
             hardware_type: libc::ARPHRD_ETHER,
             // A locally administered address. Some libraries derive a machine id from it.
             hardware_address: [2, 0, a, b, c, d],
-            mtu: 1500,
+            mtu: ETHERNET_MTU.into(),
         },
     ]
 }

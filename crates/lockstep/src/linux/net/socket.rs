@@ -6,10 +6,10 @@ use std::net::{IpAddr, SocketAddr};
 use nix::errno::Errno;
 
 use super::address::Family;
-use super::options::{IPV6_ONLY, Options};
+use super::options::{IPV6_ONLY, Options, RECEIVE_BUFFER};
 pub(crate) use super::wire::Inode;
-use super::wire::Wire;
-use crate::net::{ConnectionId, KeepAlive};
+use super::wire::{FAR_BUFFER_BYTES, Wire};
+use crate::net::{ConnectionId, KeepAlive, Tuning, WINDOW_BYTES};
 
 #[derive(Debug)]
 pub(crate) struct Socket {
@@ -93,12 +93,21 @@ pub(super) struct Connection {
     /// Whether `connect` or `accept` has returned it as established.
     pub(super) is_reported: bool,
     pub(super) unacknowledged_bytes: usize,
-    /// Delivered data for which the receive buffer has no room yet.
+    /// The limit on the unacknowledged bytes.
+    pub(super) window_bytes: usize,
+    /// Delivered data for which the wire has no room yet.
     pub(super) inbound: VecDeque<u8>,
+    /// How much larger the receive buffer is than the wire.
+    pub(super) extension_bytes: usize,
+    /// The inbound bytes that count as received, because they fit in that extension.
+    pub(super) extended_bytes: usize,
     pub(super) input: Input,
     pub(super) has_sent_shutdown: bool,
     /// The settings that the caller was last told.
     pub(super) keep_alive: Option<KeepAlive>,
+    pub(super) tuning: Tuning,
+    /// Whether the program has asked for the unacknowledged bytes, whose count must then be exact.
+    pub(super) is_inspected: bool,
     /// Increases whenever its socket may have become ready.
     pub(super) version: u64,
 }
@@ -124,8 +133,33 @@ impl Connection {
             input: Input::Open,
             has_sent_shutdown: false,
             keep_alive: None,
+            tuning: Tuning::default(),
+            is_inspected: false,
+            window_bytes: WINDOW_BYTES,
+            extension_bytes: 0,
+            extended_bytes: 0,
             version: 0,
         }
+    }
+
+    /// Applies the buffer sizes of its socket.
+    pub(super) fn resize(&mut self, options: &Options) {
+        self.window_bytes = options.window_bytes();
+        if let Some(bytes) = options.positive(RECEIVE_BUFFER) {
+            self.wire.resize(bytes);
+            self.extension_bytes = bytes.saturating_sub(FAR_BUFFER_BYTES);
+        }
+    }
+
+    /// As in Linux, a full socket becomes writable again once a third of its window is free.
+    pub(super) fn is_writable(&self) -> bool {
+        self.unacknowledged_bytes < self.window_bytes / 3 * 2
+    }
+
+    /// Whether much data is waiting for the other end. The caller withholds the acknowledgment of
+    /// half as much at most.
+    pub(super) fn is_backed_up(&self) -> bool {
+        self.unacknowledged_bytes >= self.window_bytes.min(WINDOW_BYTES) / 2
     }
 }
 
@@ -153,6 +187,8 @@ pub(super) enum Phase {
         /// Whether a thread is blocked in `connect`.
         is_awaited: bool,
     },
+    /// It is hidden from this listener until data arrives (`TCP_DEFER_ACCEPT`).
+    Deferred(Inode),
     Established,
     /// It failed in a listener's backlog. The error is raised once the program has accepted it.
     Failed(Errno),

@@ -4,6 +4,7 @@
 //! - `table`: the lists of sockets in `/proc/net`;
 //! - `handshake`: listening, connecting and accepting;
 //! - `transfer`: sending, receiving, and the end of a connection;
+//! - `settings`, `timers`: the effects of options on a connection;
 //! - `datagrams`: UDP;
 //! - `name_server`: connections to the name server.
 
@@ -11,7 +12,9 @@ mod datagrams;
 mod handshake;
 mod name_server;
 mod ports;
+mod settings;
 mod table;
+mod timers;
 mod transfer;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -20,7 +23,9 @@ use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
 
+use self::timers::Timers;
 use super::address::{Family, NAME_SERVER};
+use super::interfaces::ETHERNET_MTU;
 use super::options::Options;
 use super::socket::{Connection, Inode, Phase, Route, Snapshot, Socket, State};
 use super::udp::UdpSocket;
@@ -30,6 +35,7 @@ use crate::linux::models::rng::Rng;
 use crate::net::{
     Arrival, ConnectionError, ConnectionId, Datagram, Network, ServedPorts, SocketEvent,
 };
+use crate::outcome::Notice;
 
 /// The number of sockets at which the closed ones are first removed.
 const MIN_SWEEP_SOCKETS: usize = 256;
@@ -52,6 +58,7 @@ pub(crate) struct Stack {
     forwarded: BTreeMap<u16, IpAddr>,
     /// The start of an incomplete query, for each connection to the name server.
     queries: BTreeMap<ConnectionId, Vec<u8>>,
+    timers: Timers,
     next_socket: u64,
     next_connection: u64,
     next_port: u16,
@@ -67,6 +74,8 @@ pub(crate) struct Stack {
     pub(crate) has_news: bool,
     /// Whether a call failed because the supervisor had no descriptor left.
     pub(crate) is_exhausted: bool,
+    /// The limits that were reached, until the supervisor records them.
+    pub(crate) notices: Vec<Notice>,
 }
 
 impl Stack {
@@ -83,6 +92,7 @@ impl Stack {
             served_ports: ServedPorts::new(),
             forwarded: BTreeMap::new(),
             queries: BTreeMap::new(),
+            timers: Timers::default(),
             next_socket: 0,
             next_connection: 0,
             next_port: ports::first_ephemeral(rng),
@@ -92,6 +102,7 @@ impl Stack {
             looped: VecDeque::new(),
             has_news: false,
             is_exhausted: false,
+            notices: Vec::new(),
         })
     }
 
@@ -152,7 +163,9 @@ impl Stack {
     fn add_connection(&mut self, connection: Connection) -> ConnectionId {
         let id = ConnectionId(self.next_connection);
         self.next_connection += 1;
-        self.is_exhausted |= self.wiring.watch(&connection.wire, id).is_err();
+        if !matches!(connection.phase, Phase::Deferred(_)) {
+            self.is_exhausted |= self.wiring.watch(&connection.wire, id).is_err();
+        }
         self.connections.insert(id, connection);
         id
     }
@@ -194,9 +207,15 @@ impl Stack {
         (connection.phase == Phase::Established).then_some(connection.remote)
     }
 
-    /// The number of sent bytes that the other end has not acknowledged.
-    pub(crate) fn unacknowledged_bytes(&self, inode: Inode) -> usize {
-        self.connection_of(inode).map_or(0, |(_, connection)| connection.unacknowledged_bytes)
+    /// The size of the largest packet that a connected socket can send.
+    pub(crate) fn path_mtu(&self, inode: Inode) -> Option<u16> {
+        Some(if self.is_own(self.peer_address(inode)?.ip()) { u16::MAX } else { ETHERNET_MTU })
+    }
+
+    fn notice(&mut self, notice: Notice) {
+        if !self.notices.contains(&notice) {
+            self.notices.push(notice);
+        }
     }
 
     /// Returns a socket's pending error, and clears it.
@@ -221,19 +240,6 @@ impl Stack {
         }
     }
 
-    /// Reports a socket's keep-alive settings to the caller, if they have changed.
-    pub(crate) fn update_keep_alive(&mut self, inode: Inode) {
-        let socket = &self.sockets[&inode];
-        let settings = socket.options.keep_alive();
-        if let State::Connected(id) = socket.state
-            && let Some(connection) = self.connections.get_mut(&id)
-            && std::mem::replace(&mut connection.keep_alive, settings) != settings
-        {
-            let route = connection.route;
-            self.emit(route, SocketEvent::KeepAlive { connection: id, settings });
-        }
-    }
-
     pub(crate) fn take_events(&mut self) -> Vec<SocketEvent> {
         std::mem::take(&mut self.events)
     }
@@ -241,7 +247,7 @@ impl Stack {
     /// Queues an event for the other end. Consecutive events of a connection are merged if they are
     /// of the same kind.
     fn emit(&mut self, route: Route, event: SocketEvent) {
-        use SocketEvent::{Data, KeepAlive, Received};
+        use SocketEvent::{Data, KeepAlive, Received, Tuned};
         match route {
             Route::Loopback(peer) => self.looped.extend(peer.map(|peer| (peer, event))),
             Route::NameServer => self.looped.push_back((event.connection(), event)),
@@ -250,7 +256,8 @@ impl Stack {
                 match (self.events.iter_mut().rfind(|last| last.connection() == id), event) {
                     (Some(Data { bytes, .. }), Data { bytes: more, .. }) => bytes.extend(more),
                     (Some(Received { bytes, .. }), Received { bytes: more, .. }) => *bytes += more,
-                    (Some(last @ KeepAlive { .. }), event @ KeepAlive { .. }) => *last = event,
+                    (Some(last @ KeepAlive { .. }), event @ KeepAlive { .. })
+                    | (Some(last @ Tuned { .. }), event @ Tuned { .. }) => *last = event,
                     (_, event) => self.events.push(event),
                 }
             }
@@ -268,12 +275,15 @@ impl Stack {
                 }
                 SocketEvent::Data { bytes, .. } => self.arrive(peer, Arrival::Data(&bytes)),
                 SocketEvent::Shutdown { .. } => self.arrive(peer, Arrival::Shutdown),
-                SocketEvent::Reset { .. } => self.arrive(peer, RESET),
+                SocketEvent::Reset { .. } | SocketEvent::TimedOut { .. } => {
+                    self.arrive(peer, RESET)
+                }
                 SocketEvent::Received { bytes, .. } => {
                     self.arrive(peer, Arrival::Acknowledgment(bytes));
                 }
                 SocketEvent::Connect { .. }
                 | SocketEvent::Close { .. }
+                | SocketEvent::Tuned { .. }
                 | SocketEvent::KeepAlive { .. } => {}
             }
         }

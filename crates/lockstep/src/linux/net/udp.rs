@@ -2,13 +2,14 @@
 //!
 //! The program holds the *near* end of a pair of datagram sockets, and the supervisor holds the
 //! *far* end. Received datagrams wait at the near end, so `poll` and `FIONREAD` see them. Their
-//! senders wait here, so every read must be trapped while there is one.
+//! senders wait here, so every read must be trapped while there is one. With a large `SO_RCVBUF`,
+//! the newest payloads wait here too.
 //!
 //! One unread byte waits at the far end. Disconnecting that end discards the byte, for which the
 //! kernel raises `POLLERR` at the near end.
 
 use std::collections::VecDeque;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
@@ -21,10 +22,17 @@ use crate::linux::kernel::sockets;
 use crate::net::DatagramError;
 
 /// Linux's default size of a receive buffer.
-const BUFFER_BYTES: usize = 208 << 10;
+pub(crate) const BUFFER_BYTES: usize = 208 << 10;
 /// What Linux charges for a datagram besides its payload, roughly. The real amount depends on the
 /// kernel and the driver.
 const OVERHEAD_BYTES: usize = 768;
+
+/// The addresses of a received datagram.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Envelope {
+    pub(crate) source: SocketAddr,
+    pub(crate) destination: IpAddr,
+}
 
 #[derive(Debug)]
 pub(super) struct UdpSocket {
@@ -35,9 +43,15 @@ pub(super) struct UdpSocket {
     /// The default destination, and the only source that it receives from.
     pub(super) peer: Option<SocketAddr>,
     pub(super) may_send: bool,
-    /// The source and the size of each unread datagram, oldest first.
-    unread: VecDeque<(SocketAddr, usize)>,
+    /// The addresses and the size of each unread datagram, oldest first.
+    unread: VecDeque<(Envelope, usize)>,
     used_bytes: usize,
+    /// The payloads of the newest of those, for which the near end has no room.
+    overflow: VecDeque<Vec<u8>>,
+    /// The part of the used bytes that is at the near end.
+    near_bytes: usize,
+    /// Whether Linux would have a refusal in its error queue (`IP_RECVERR`).
+    pub(super) has_queued_error: bool,
     /// Whether `ECONNREFUSED` is pending.
     is_refused: bool,
 }
@@ -62,6 +76,9 @@ impl UdpSocket {
             may_send: true,
             unread: VecDeque::new(),
             used_bytes: 0,
+            overflow: VecDeque::new(),
+            near_bytes: 0,
+            has_queued_error: false,
             is_refused: false,
         })
     }
@@ -80,27 +97,48 @@ impl UdpSocket {
         self.is_refused || !self.unread.is_empty()
     }
 
-    /// Adds a datagram to the receive buffer.
-    pub(super) fn push(&mut self, source: SocketAddr, bytes: &[u8]) -> Result<(), DatagramError> {
+    /// Adds a datagram to a receive buffer of this size. An empty buffer accepts any datagram.
+    pub(super) fn push(
+        &mut self,
+        envelope: Envelope,
+        bytes: &[u8],
+        buffer_bytes: usize,
+    ) -> Result<(), DatagramError> {
         let used_bytes = self.used_bytes + charge(bytes.len());
-        if used_bytes > BUFFER_BYTES || sockets::send(&self.far, bytes).is_err() {
+        if used_bytes > buffer_bytes && !self.unread.is_empty() {
             return Err(DatagramError::BufferFull);
         }
-        self.unread.push_back((source, bytes.len()));
+        if self.overflow.is_empty() && self.fits_near(bytes) {
+            sockets::send(&self.far, bytes).map_err(|_| DatagramError::BufferFull)?;
+            self.near_bytes += charge(bytes.len());
+        } else {
+            self.overflow.push_back(bytes.to_vec());
+        }
+        self.unread.push_back((envelope, bytes.len()));
         self.used_bytes = used_bytes;
         Ok(())
     }
 
-    /// Returns the source and the payload of the oldest datagram. A peek leaves it in the buffer.
-    pub(super) fn pop(&mut self, near: &OwnedFd, is_peek: bool) -> Option<(SocketAddr, Vec<u8>)> {
-        let &(source, length) = self.unread.front()?;
+    fn fits_near(&self, bytes: &[u8]) -> bool {
+        self.near_bytes + charge(bytes.len()) <= BUFFER_BYTES
+    }
+
+    /// Returns the oldest datagram. A peek leaves it in the buffer.
+    pub(super) fn pop(&mut self, near: &OwnedFd, is_peek: bool) -> Option<(Envelope, Vec<u8>)> {
+        let &(envelope, length) = self.unread.front()?;
         let mut bytes = vec![0; length];
         let result = sockets::receive(near, &mut bytes, if is_peek { libc::MSG_PEEK } else { 0 });
         if !is_peek {
             self.unread.pop_front();
             self.used_bytes -= charge(length);
+            self.near_bytes -= charge(length);
+            while self.overflow.front().is_some_and(|next| self.fits_near(next)) {
+                let next = self.overflow.pop_front()?;
+                let _fails_after_shutdown = sockets::send(&self.far, &next);
+                self.near_bytes += charge(next.len());
+            }
         }
-        result.ok().map(|_| (source, bytes))
+        result.ok().map(|_| (envelope, bytes))
     }
 
     /// Makes the next call on the socket fail with `ECONNREFUSED`.

@@ -29,8 +29,9 @@ pub(crate) type Inode = u64;
 /// A Unix socket is writable while at most a quarter of its send buffer is in use.
 const NEAR_BUFFER_BYTES: i32 = 16 << 10;
 const PLUG: [u8; 4096] = [0; 4096];
-/// The program's receive buffer. This is Linux's default limit, so it is the same on any machine.
-const FAR_BUFFER_BYTES: i32 = 208 << 10;
+/// The kernel's part of the program's receive buffer. This is Linux's default limit, so it is the
+/// same on any machine.
+pub(super) const FAR_BUFFER_BYTES: usize = 208 << 10;
 
 /// The far end of a connected socket.
 #[derive(Debug)]
@@ -41,15 +42,23 @@ pub(crate) struct Wire {
 
 impl Wire {
     fn new(far: OwnedFd) -> Wire {
-        sockets::set_send_buffer(&far, FAR_BUFFER_BYTES);
+        sockets::set_send_buffer(&far, FAR_BUFFER_BYTES as i32);
         Wire { far, is_plugged: false }
     }
 
+    /// A wire that has yet to [`reach`](Self::reach) a listener.
+    pub(super) fn unattached() -> nix::Result<Wire> {
+        Ok(Wire::new(spare(sockets::stream()?)?))
+    }
+
     /// Connects to a listener of the program. The near end exists once the program accepts it.
-    pub(super) fn to_listener(listener: Inode) -> nix::Result<Wire> {
-        let far = spare(sockets::stream()?)?;
-        sockets::connect(&far, &name(listener))?;
-        Ok(Wire::new(far))
+    pub(super) fn reach(&self, listener: Inode) -> nix::Result<()> {
+        sockets::connect(&self.far, &name(listener))
+    }
+
+    /// Sets the size of the program's receive buffer, as far as the kernel holds it.
+    pub(super) fn resize(&self, bytes: usize) {
+        sockets::set_send_buffer(&self.far, bytes.min(FAR_BUFFER_BYTES) as i32);
     }
 
     /// Prepares the near end, before the program uses it.

@@ -5,10 +5,10 @@ use std::os::fd::OwnedFd;
 use nix::errno::Errno;
 use nix::libc;
 
+use super::control;
 use crate::linux::calls::buffers::{Transfer, encode_address};
 use crate::linux::kernel::Result;
 use crate::linux::kernel::poll::is_non_blocking;
-use crate::linux::net::options::PACKET_INFO;
 use crate::linux::net::socket::Inode;
 use crate::linux::state::request::{Action, Outcome, Request};
 use crate::linux::state::tree::Tree;
@@ -35,8 +35,9 @@ pub(super) fn send(
     }
     let family = tree.stack().socket(socket).family;
     let (destination, bytes) = (transfer.destination(family)?, transfer.read(0, transfer.length)?);
+    let source = control::selected_source(tree, transfer)?;
     let near = tree.tasks.copy(request, request.int(0))?;
-    if !tree.stack().send_datagram(socket, &near, destination, bytes)? {
+    if !tree.stack().send_datagram(socket, &near, source, destination, bytes)? {
         tree.notice(Notice::LostDatagram);
     }
     Ok(transfer.length)
@@ -50,20 +51,23 @@ pub(in crate::linux::calls) fn receive(
     transfer: &Transfer,
 ) -> Result<Option<usize>> {
     if transfer.flags & libc::MSG_ERRQUEUE != 0 {
+        if tree.stack().has_queued_error(socket) {
+            return Err(super::refuse(tree, "recvmsg (MSG_ERRQUEUE)", Errno::EAGAIN));
+        }
         return Err(Errno::EAGAIN.into());
     }
     if let Some(error) = tree.stack().take_error(socket, near) {
         return Err(error.into());
     }
     let is_peek = transfer.flags & libc::MSG_PEEK != 0;
-    let Some((source, bytes)) = tree.stack().receive_datagram(socket, near, is_peek) else {
+    let Some((envelope, bytes)) = tree.stack().receive_datagram(socket, near, is_peek) else {
         return Ok(None);
     };
-    if transfer.has_control_data && tree.stack().socket(socket).options.is_on(PACKET_INFO) {
-        tree.notice(Notice::UnsupportedCall { name: "recvmsg (IP_PKTINFO)".to_owned() });
-    }
-    let source = tree.stack().socket(socket).family.present(source);
-    transfer.write_datagram(&bytes, &encode_address(source)).map(Some)
+    let source = tree.stack().socket(socket).family.present(envelope.source);
+    let length = transfer.write_datagram(&bytes, &encode_address(source))?;
+    control::write_destination(tree, socket, transfer, envelope.destination)?;
+    control::note_missing(tree, socket, transfer);
+    Ok(Some(length))
 }
 
 /// `sendmmsg`. It counts datagrams as `transferred`, so an error after the first ends it normally.
@@ -83,10 +87,10 @@ pub(in crate::linux::calls) fn receive_many(
     socket: Inode,
     near: &OwnedFd,
 ) -> Result<Option<Action>> {
+    let waits_for_all =
+        !request.has_flag(3, libc::MSG_WAITFORONE | libc::MSG_DONTWAIT) && !is_non_blocking(near);
     // Linux checks the timeout only after each datagram. Here it has always expired by then.
-    let waits_for_all = !request.has_flag(3, libc::MSG_WAITFORONE | libc::MSG_DONTWAIT)
-        && request.argument(4) == 0
-        && !is_non_blocking(near);
+    let timeout_ns = request.memory.optional_timespec(request.argument(4))?;
     while let Some(entry) = next_entry(request) {
         let transfer = Transfer::of_message(request.memory, entry, request.int(3))?;
         if request.transferred > 0 && tree.stack().is_refused(socket) {
@@ -95,7 +99,15 @@ pub(in crate::linux::calls) fn receive_many(
         }
         match receive(tree, socket, near, &transfer)? {
             Some(length) => finish_entry(request, entry, length)?,
-            None if request.transferred == 0 || waits_for_all => return Ok(None),
+            None if request.transferred == 0 || waits_for_all && timeout_ns.is_none() => {
+                return Ok(None);
+            }
+            None if waits_for_all && timeout_ns > Some(0) => {
+                let how = "it called recvmmsg with a timeout; Linux would have waited for more \
+                           datagrams, but the call returned those that had arrived";
+                tree.notice(Notice::Differs { how: how.to_owned() });
+                break;
+            }
             None => break,
         }
     }

@@ -1,18 +1,18 @@
 //! Calls that query or configure a simulated socket, the interfaces, or the host.
 
 use nix::errno::Errno;
-use nix::libc::{self, IPPROTO_IP, IPPROTO_TCP, IPPROTO_UDP, SOL_SOCKET};
+use nix::libc::{self, IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, IPPROTO_UDP, SOL_SOCKET};
 
 use super::{is_netlink, refuse, simulated};
 use crate::linux::calls::buffers::{
     encode_address, encode_netlink_address, read_size, write_sized,
 };
-use crate::linux::kernel::procfs;
+use crate::linux::kernel::{Error, procfs};
 use crate::linux::loader::filter::Condition;
 use crate::linux::net::address::Family;
-use crate::linux::net::options::Key;
-use crate::linux::net::socket::Inode;
-use crate::linux::net::{host_files, interfaces, netlink};
+use crate::linux::net::options::{self, Failure, IPV6_ONLY, Key, RECEIVE_BUFFER, SEND_BUFFER};
+use crate::linux::net::socket::{Inode, Socket};
+use crate::linux::net::{host_files, interfaces, netlink, udp};
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::tree::Tree;
 
@@ -21,11 +21,6 @@ pub(crate) const REQUESTS: [Condition; 2] =
     [Condition::masked(1, 0xffff_ff00, 0x8900), Condition::equal(1, SIOCOUTQ as i32)];
 /// The size of each field of `struct utsname`. The host name is the second.
 const NAME_FIELD_BYTES: usize = 65;
-/// The size of `struct tcp_info` in 32-bit words, and the values of its first field.
-const TCP_INFO_WORDS: usize = 58;
-const ESTABLISHED: i32 = 1;
-const CLOSED: i32 = 7;
-const LISTENING: i32 = 10;
 /// The `ioctl` requests for the number of unacknowledged and of unsent bytes.
 const SIOCOUTQ: u64 = 0x5411;
 const SIOCOUTQNSD: u64 = 0x894b;
@@ -59,61 +54,88 @@ pub(crate) fn peer_address(tree: &mut Tree, request: &Request, socket: Inode) ->
     Ok(Action::Return(0))
 }
 
-pub(crate) fn set_option(tree: &mut Tree, request: &Request, socket: Inode) -> Outcome {
-    let key @ (level, name) = option_key(request);
-    let words = (request.argument(4) as i32 / 4).clamp(0, 2) as u64;
-    let value = (0..words).map(|index| {
-        request.memory.u32(request.argument(3).wrapping_add(4 * index)).map(u32::cast_signed)
-    });
-    let value = value.collect::<Result<Vec<_>, _>>()?;
-    match tree.stack().socket_mut(socket).options.set(key, &value) {
-        // Options of other protocols fail on a real socket, too.
-        Err(error @ Errno::ENOPROTOOPT)
-            if matches!(level, SOL_SOCKET | IPPROTO_IP | IPPROTO_TCP | IPPROTO_UDP) =>
-        {
-            return Err(refuse(tree, format!("setsockopt (level {level}, option {name})"), error));
-        }
-        result => result?,
+/// Whether a socket has the options of a level.
+fn has_level(socket: &Socket, level: i32) -> bool {
+    match level {
+        SOL_SOCKET => true,
+        IPPROTO_IP => !socket.is_netlink(),
+        IPPROTO_IPV6 => socket.family == Family::V6,
+        IPPROTO_TCP => socket.is_tcp(),
+        IPPROTO_UDP => socket.is_udp(),
+        libc::SOL_NETLINK => socket.is_netlink(),
+        _ => false,
     }
-    tree.stack().update_keep_alive(socket);
+}
+
+/// The error of a call on an option. A limit is also recorded.
+fn option_error(tree: &mut Tree, call: &str, key: Key, failure: Failure) -> Error {
+    match failure {
+        Failure::Error(error) => error.into(),
+        Failure::Limit => {
+            refuse(tree, format!("{call} ({})", options::name(key)), Errno::ENOPROTOOPT)
+        }
+    }
+}
+
+pub(crate) fn set_option(tree: &mut Tree, request: &Request, inode: Inode) -> Outcome {
+    let key = option_key(request);
+    let size = usize::try_from(request.int(4)).map_err(|_| Errno::EINVAL)?;
+    let socket = tree.stack().socket_mut(inode);
+    if !has_level(socket, key.0) {
+        return Err(Errno::ENOPROTOOPT.into());
+    }
+    if key == IPV6_ONLY && socket.local.port() != 0 {
+        return Err(Errno::EINVAL.into());
+    }
+    let value = request.memory.vec(request.argument(3), size.min(options::MAX_VALUE_BYTES))?;
+    let result = socket.options.set(key, &value);
+    result.map_err(|failure| option_error(tree, "setsockopt", key, failure))?;
+    tree.stack().apply_options(inode);
     Ok(Action::Return(0))
 }
 
 pub(crate) fn get_option(tree: &mut Tree, request: &Request, inode: Inode) -> Outcome {
     let key = option_key(request);
     let size = read_size(request.memory, request.argument(4))?;
-    let is_connected = tree.stack().peer_address(inode).is_some();
     let socket = tree.stack().socket(inode);
+    if !has_level(socket, key.0) {
+        let is_ipv4 = socket.family == Family::V4 && !socket.is_netlink();
+        return Err(if is_ipv4 { Errno::EOPNOTSUPP } else { Errno::ENOPROTOOPT }.into());
+    }
     let family = if socket.family == Family::V6 { libc::AF_INET6 } else { libc::AF_INET };
     let (family, kind, protocol) = match (socket.is_tcp(), socket.is_netlink()) {
         (true, _) => (family, libc::SOCK_STREAM, IPPROTO_TCP),
         (_, true) => (libc::AF_NETLINK, libc::SOCK_RAW, libc::NETLINK_ROUTE),
         _ => (family, libc::SOCK_DGRAM, IPPROTO_UDP),
     };
-    let words = match key {
-        (SOL_SOCKET, libc::SO_DOMAIN) => vec![family],
-        (SOL_SOCKET, libc::SO_TYPE) => vec![kind],
-        (SOL_SOCKET, libc::SO_PROTOCOL) => vec![protocol],
-        (SOL_SOCKET, libc::SO_ACCEPTCONN) => vec![socket.is_listening().into()],
+    let integer = |value: i32| value.to_ne_bytes().to_vec();
+    let mut bytes = match key {
+        (SOL_SOCKET, libc::SO_DOMAIN) => integer(family),
+        (SOL_SOCKET, libc::SO_TYPE) => integer(kind),
+        (SOL_SOCKET, libc::SO_PROTOCOL) => integer(protocol),
+        (SOL_SOCKET, libc::SO_ACCEPTCONN) => integer(socket.is_listening().into()),
+        (SOL_SOCKET, libc::SO_SNDLOWAT) => integer(1),
+        // No process, user or group.
+        (SOL_SOCKET, libc::SO_PEERCRED) => [0, -1, -1].map(integer).concat(),
         (SOL_SOCKET, libc::SO_ERROR) => {
             let near = tree.tasks.copy(request, request.int(0))?;
-            vec![tree.stack().take_error(inode, &near).map_or(0, |error| error as i32)]
+            integer(tree.stack().take_error(inode, &near).map_or(0, |error| error as i32))
         }
-        (IPPROTO_IP, libc::IP_OPTIONS) => Vec::new(),
-        // There are no packets, so all statistics are zero.
-        (IPPROTO_TCP, libc::TCP_INFO) => {
-            let mut info = vec![0; TCP_INFO_WORDS];
-            info[0] = match (is_connected, socket.is_listening()) {
-                (true, _) => ESTABLISHED,
-                (_, true) => LISTENING,
-                _ => CLOSED,
-            };
-            info
+        SEND_BUFFER | RECEIVE_BUFFER if socket.is_udp() => {
+            integer(socket.options.positive(key).unwrap_or(udp::BUFFER_BYTES) as i32)
         }
-        // Runtimes probe for options in this way, so the error deserves no notice.
-        _ => socket.options.get(key).ok_or(Errno::ENOPROTOOPT)?,
+        // Neither can be set.
+        (IPPROTO_IP, libc::IP_OPTIONS) | (SOL_SOCKET, libc::SO_BINDTODEVICE) => Vec::new(),
+        (IPPROTO_IP, libc::IP_MTU) => {
+            integer(tree.stack().path_mtu(inode).ok_or(Errno::ENOTCONN)?.into())
+        }
+        (IPPROTO_TCP, libc::TCP_INFO) => tree.stack().tcp_info(inode, size),
+        _ => {
+            let result = socket.options.get(key);
+            result.map_err(|failure| option_error(tree, "getsockopt", key, failure))?
+        }
     };
-    let bytes = words.into_iter().flat_map(i32::to_ne_bytes).take(size).collect::<Vec<_>>();
+    bytes.truncate(size);
     request.memory.write(request.argument(3), &bytes)?;
     request.memory.write_i32(request.argument(4), bytes.len() as i32)?;
     Ok(Action::Return(0))
@@ -133,8 +155,8 @@ pub(crate) fn ioctl(tree: &mut Tree, request: &mut Request) -> Outcome {
 /// An `ioctl` on a simulated socket.
 fn control_socket(tree: &mut Tree, request: &Request, socket: Inode) -> Outcome {
     let bytes = match u64::from(request.argument(1) as u32) {
-        SIOCOUTQ => tree.stack().unacknowledged_bytes(socket),
-        SIOCOUTQNSD => 0,
+        SIOCOUTQ => tree.stack().inspect_queue(socket).0,
+        SIOCOUTQNSD => tree.stack().inspect_queue(socket).1,
         _ => return query_interfaces(tree, request),
     };
     request.memory.write_i32(request.argument(2), bytes as i32)?;

@@ -5,7 +5,7 @@ use std::os::fd::OwnedFd;
 use nix::errno::Errno;
 use nix::libc;
 
-use super::datagrams;
+use super::{control, datagrams};
 use crate::linux::calls::buffers::{Transfer, encode_netlink_address};
 use crate::linux::kernel::Result;
 use crate::linux::net::socket::{Inode, State};
@@ -21,6 +21,9 @@ pub(crate) fn receive(
     near: &OwnedFd,
     transfer: &Transfer,
 ) -> Result<Option<usize>> {
+    if !tree.stack().socket(socket).is_udp() {
+        control::note_missing(tree, socket, transfer);
+    }
     match &mut tree.stack().socket_mut(socket).state {
         State::Netlink { replies } => {
             let is_peek = transfer.flags & libc::MSG_PEEK != 0;

@@ -1,7 +1,7 @@
 //! UDP: sending a datagram, and finding the socket that receives it.
 
 use std::cmp::Reverse;
-use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
@@ -9,15 +9,21 @@ use nix::libc;
 
 use super::Stack;
 use crate::linux::kernel::sockets;
-use crate::linux::net::options::REUSE_PORT;
+use crate::linux::net::interfaces::ETHERNET_MTU;
+use crate::linux::net::options::{
+    BROADCAST, IPV6_RECEIVE_ERRORS, RECEIVE_BUFFER, RECEIVE_ERRORS, REUSE_PORT,
+};
 use crate::linux::net::socket::Inode;
-use crate::linux::net::udp::{UdpSocket, charge};
+use crate::linux::net::udp::{BUFFER_BYTES, Envelope, UdpSocket, charge};
 use crate::linux::net::{dns, wire};
 use crate::net::{Datagram, DatagramError, Port};
+use crate::outcome::Notice;
 
 /// The limit on the datagrams that wait for the caller. Sending takes no virtual time, so only this
 /// limit bounds the memory that a flood takes.
 const MAX_OUTGOING_BYTES: usize = 16 << 20;
+/// The size of the IPv4 and UDP headers.
+const HEADER_BYTES: usize = 28;
 
 impl Stack {
     fn udp_mut(&mut self, inode: Inode) -> &mut UdpSocket {
@@ -57,12 +63,13 @@ impl Stack {
         socket.peer.map(drop).ok_or(Errno::ENOTCONN)
     }
 
-    /// Sends a datagram to `destination`, or else to the socket's peer. Returns false if it is lost
-    /// because too many wait for the caller.
+    /// Sends a datagram to `destination`, or else to the socket's peer. `from` replaces its source
+    /// address. Returns false if it is lost because too many wait for the caller.
     pub(crate) fn send_datagram(
         &mut self,
         inode: Inode,
         near: &OwnedFd,
+        from: Option<IpAddr>,
         destination: Option<SocketAddr>,
         bytes: Vec<u8>,
     ) -> nix::Result<bool> {
@@ -70,8 +77,15 @@ impl Stack {
             return Err(Errno::EINVAL);
         }
         let destination = destination.or(self.udp_mut(inode).peer).ok_or(Errno::EDESTADDRREQ)?;
-        self.check_reachable(destination.ip())?;
-        let (source, destination) = self.route(inode, destination)?;
+        self.check_deliverable(inode, destination.ip(), bytes.len())?;
+        let (mut source, destination) = self.route(inode, destination)?;
+        if let Some(from) = from {
+            let may_leave = from == self.network.address || self.is_own(destination.ip());
+            if !self.is_own(from) || !may_leave || from.is_ipv4() != destination.is_ipv4() {
+                return Err(Errno::EINVAL);
+            }
+            source.set_ip(from);
+        }
         let socket = self.udp_mut(inode);
         if let Some(error) = socket.take_error(near).or((!socket.may_send).then_some(Errno::EPIPE))
         {
@@ -97,6 +111,28 @@ impl Stack {
         let has_room = self.outgoing_bytes <= MAX_OUTGOING_BYTES;
         self.outgoing.extend(has_room.then_some(datagram));
         Ok(has_room)
+    }
+
+    /// Fails unless a socket may send a payload of this length to an address.
+    fn check_deliverable(
+        &mut self,
+        inode: Inode,
+        address: IpAddr,
+        length: usize,
+    ) -> nix::Result<()> {
+        let options = &self.socket(inode).options;
+        if self.is_group(address) {
+            if !address.is_multicast() && !options.is_on(BROADCAST) {
+                return Err(Errno::EACCES);
+            }
+            self.notice(Notice::UnsupportedCall { name: "send (broadcast or multicast)".into() });
+        } else if length + HEADER_BYTES > ETHERNET_MTU.into()
+            && options.forbids_fragments()
+            && !self.is_own(address)
+        {
+            return Err(Errno::EMSGSIZE);
+        }
+        self.check_reachable(address)
     }
 
     pub(crate) fn take_datagrams(&mut self) -> Vec<Datagram> {
@@ -128,8 +164,10 @@ impl Stack {
         destination: SocketAddr,
         bytes: &[u8],
     ) -> Result<(), DatagramError> {
-        let receiver = self.receiver(destination, source);
-        self.udp_mut(receiver.ok_or(DatagramError::Refused)?).push(source, bytes)?;
+        let receiver = self.receiver(destination, source).ok_or(DatagramError::Refused)?;
+        let size = self.socket(receiver).options.positive(RECEIVE_BUFFER).unwrap_or(BUFFER_BYTES);
+        let envelope = Envelope { source, destination: destination.ip() };
+        self.udp_mut(receiver).push(envelope, bytes, size)?;
         self.has_news = true;
         Ok(())
     }
@@ -140,14 +178,23 @@ impl Stack {
         self.refuse(local, remote);
     }
 
-    /// Handles ICMP's "port unreachable". Linux reports it only to a connected socket.
+    /// Handles ICMP's "port unreachable". Linux reports it only to a socket that is connected, or
+    /// that has asked for errors.
     fn refuse(&mut self, local: SocketAddr, remote: SocketAddr) {
-        if let Some(inode) = self.receiver(local, remote)
-            && self.udp_mut(inode).peer.is_some()
-        {
-            self.udp_mut(inode).refuse();
+        let Some(inode) = self.receiver(local, remote) else { return };
+        let option = if remote.is_ipv4() { RECEIVE_ERRORS } else { IPV6_RECEIVE_ERRORS };
+        let wants_errors = self.socket(inode).options.is_on(option);
+        let socket = self.udp_mut(inode);
+        if socket.peer.is_some() || wants_errors {
+            socket.has_queued_error |= wants_errors;
+            socket.refuse();
             self.has_news = true;
         }
+    }
+
+    /// Whether Linux would have an entry in a UDP socket's error queue.
+    pub(crate) fn has_queued_error(&self, inode: Inode) -> bool {
+        self.udp[&inode].has_queued_error
     }
 
     /// The open socket that receives what `remote` sends to `local`. A socket on the exact address
@@ -174,13 +221,13 @@ impl Stack {
         Some(best[if is_shared { usize::from(remote.port()) % best.len() } else { 0 }].2)
     }
 
-    /// Returns the source and the payload of a socket's oldest datagram, if it has one.
+    /// Returns a socket's oldest datagram, if it has one.
     pub(crate) fn receive_datagram(
         &mut self,
         inode: Inode,
         near: &OwnedFd,
         is_peek: bool,
-    ) -> Option<(SocketAddr, Vec<u8>)> {
+    ) -> Option<(Envelope, Vec<u8>)> {
         self.udp_mut(inode).pop(near, is_peek)
     }
 

@@ -94,7 +94,7 @@ impl Stack {
         self.socket_mut(inode).state = State::Connected(id);
         let [local, remote] = self.outbound(local, remote);
         self.emit(route, SocketEvent::Connect { connection: id, local, remote });
-        self.update_keep_alive(inode);
+        self.apply_options(inode);
         self.unadmitted.extend((route == Route::Loopback(None)).then_some(id));
         self.connect_loopback();
         if route == Route::NameServer {
@@ -106,7 +106,7 @@ impl Stack {
     /// Tries to complete the pending connections within this machine.
     pub(super) fn connect_loopback(&mut self) {
         for id in std::mem::take(&mut self.unadmitted) {
-            let Some(&Connection { local, remote, .. }) = self.connections.get(&id) else {
+            let Some(&Connection { local, remote, tuning, .. }) = self.connections.get(&id) else {
                 continue;
             };
             match self.enqueue(remote, local, Route::Loopback(Some(id))) {
@@ -114,9 +114,13 @@ impl Stack {
                     self.connections.entry(id).and_modify(|connection| {
                         connection.route = Route::Loopback(Some(peer));
                     });
+                    self.cancel_timer(id);
                     self.arrive(id, Arrival::Accepted);
                 }
-                Err(ConnectionError::TimedOut) => drop(self.unadmitted.insert(id)),
+                Err(ConnectionError::TimedOut) => {
+                    self.unadmitted.insert(id);
+                    self.set_timer(id, tuning.connect_timeout);
+                }
                 Err(error) => self.arrive(id, Arrival::Failure(error)),
             }
         }
@@ -151,7 +155,13 @@ impl Stack {
                     return Err(ConnectionError::TimedOut);
                 }
             }
-            let wire = match Wire::to_listener(listener) {
+            let delay = self.socket(listener).options.accept_delay();
+            let wire = Wire::unattached().and_then(|wire| match delay {
+                None => wire.reach(listener).map(|()| wire),
+                Some(_) if self.wiring.open_sockets()?.contains(&listener) => Ok(wire),
+                Some(_) => Err(Errno::ECONNREFUSED),
+            });
+            let wire = match wire {
                 Ok(wire) => wire,
                 Err(Errno::ECONNREFUSED) => {
                     self.sockets.remove(&listener);
@@ -162,20 +172,35 @@ impl Stack {
                     return Err(ConnectionError::TimedOut);
                 }
             };
-            let id = self.add_connection(Connection::new(
-                wire,
-                local,
-                remote,
-                route,
-                Phase::Established,
-            ));
-            if let State::Listening { backlog, .. } = &mut self.socket_mut(listener).state {
-                backlog.push_back(id);
+            let phase =
+                if delay.is_some() { Phase::Deferred(listener) } else { Phase::Established };
+            let mut connection = Connection::new(wire, local, remote, route, phase);
+            connection.resize(&self.socket(listener).options);
+            let id = self.add_connection(connection);
+            match (delay, &mut self.socket_mut(listener).state) {
+                (None, State::Listening { backlog, .. }) => backlog.push_back(id),
+                _ => self.set_timer(id, delay.unwrap_or_default()),
             }
             self.has_news = true;
             return Ok(id);
         }
         Err(ConnectionError::Refused)
+    }
+
+    /// Adds a deferred connection to the backlog of its listener, or resets it if that is closed.
+    pub(super) fn reveal(&mut self, id: ConnectionId, listener: Inode) {
+        self.cancel_timer(id);
+        wire::await_forks();
+        let Some(connection) = self.connections.get_mut(&id) else { return };
+        match self.sockets.get_mut(&listener).map(|socket| &mut socket.state) {
+            Some(State::Listening { backlog, .. }) if connection.wire.reach(listener).is_ok() => {
+                backlog.push_back(id);
+                connection.phase = Phase::Established;
+                self.is_exhausted |= self.wiring.watch(&connection.wire, id).is_err();
+                self.has_news = true;
+            }
+            _ => self.abort(id),
+        }
     }
 
     /// Registers the socket that the kernel has just accepted from a listener, which belongs to the
@@ -196,7 +221,7 @@ impl Stack {
         (socket.local, socket.options) = (local, options);
         match phase {
             Phase::Failed(error) => self.fail(id, error),
-            _ => self.update_keep_alive(inode),
+            _ => self.apply_options(inode),
         }
         self.connect_loopback();
         Ok(family.present(remote))

@@ -9,7 +9,10 @@ use nix::errno::Errno;
 use super::Stack;
 use crate::linux::models::rng::Rng;
 use crate::linux::net::address::{is_localhost, to_ipv4};
-use crate::linux::net::options::{FREE_BIND, IPV6_ONLY, REUSE_ADDRESS, REUSE_PORT};
+use crate::linux::net::interfaces::interfaces;
+use crate::linux::net::options::{
+    BIND_WITHOUT_PORT, FREE_BIND, IPV6_FREE_BIND, IPV6_ONLY, REUSE_ADDRESS, REUSE_PORT,
+};
 use crate::linux::net::socket::{Inode, Socket};
 use crate::linux::net::udp::UdpSocket;
 use crate::net::Port;
@@ -28,16 +31,20 @@ impl Stack {
         if address.is_ipv4() && self.socket(inode).options.is_on(IPV6_ONLY) {
             return Err(Errno::EINVAL);
         }
-        if !self.is_own(address.ip()) && !self.socket(inode).options.is_on(FREE_BIND) {
+        let socket = self.socket(inode);
+        let is_free = socket.options.is_on(FREE_BIND)
+            || socket.options.is_on(IPV6_FREE_BIND)
+            || socket.is_udp() && self.is_group(address.ip());
+        if !self.is_own(address.ip()) && !is_free {
             return Err(Errno::EADDRNOTAVAIL);
         }
         if self.socket(inode).local.port() != 0 {
             return Err(Errno::EINVAL);
         }
-        if address.port() == 0 {
-            address.set_port(self.ephemeral_port()?);
-        } else {
+        if address.port() != 0 {
             self.check_available(inode, address)?;
+        } else if !self.socket(inode).options.is_on(BIND_WITHOUT_PORT) {
+            address.set_port(self.ephemeral_port()?);
         }
         self.socket_mut(inode).local = address;
         self.udp.entry(inode).and_modify(|socket| socket.requested = requested);
@@ -142,6 +149,13 @@ impl Stack {
             }
         });
         addresses.collect::<BTreeSet<_>>().into_iter().collect()
+    }
+
+    /// Whether an address is one for multicast or broadcast.
+    pub(super) fn is_group(&self, address: IpAddr) -> bool {
+        let broadcasts = interfaces(&self.network).map(|interface| interface.broadcast());
+        let is_broadcast = |it: Ipv4Addr| it.is_broadcast() || broadcasts.contains(&Some(it));
+        address.is_multicast() || matches!(address, IpAddr::V4(it) if is_broadcast(it))
     }
 
     /// Fails unless an address belongs to this machine or to another host.

@@ -9,10 +9,8 @@ use super::Stack;
 use crate::linux::kernel::sockets;
 use crate::linux::net::socket::{Connection, Inode, Input, Phase, State};
 use crate::linux::net::wire;
-use crate::net::{Arrival, ConnectionError, ConnectionId, SocketEvent, WINDOW_BYTES};
-
-/// As in Linux, a full socket becomes writable again once a third of its window is free.
-const WRITABLE_BELOW_BYTES: usize = WINDOW_BYTES / 3 * 2;
+use crate::net::{Arrival, ConnectionError, ConnectionId, SocketEvent, Tuning};
+use crate::outcome::Notice;
 
 impl Stack {
     /// How many bytes a TCP socket can send now, or `None` if it has no connection.
@@ -20,7 +18,9 @@ impl Stack {
         match self.connection_of(inode)?.1 {
             Connection { has_sent_shutdown: true, .. } => None,
             Connection { phase: Phase::Connecting { .. }, .. } => Some(0),
-            connection => Some(WINDOW_BYTES - connection.unacknowledged_bytes),
+            connection => {
+                Some(connection.window_bytes.saturating_sub(connection.unacknowledged_bytes))
+            }
         }
     }
 
@@ -33,6 +33,7 @@ impl Stack {
             let route = connection.route;
             self.emit(route, SocketEvent::Data { connection: id, bytes });
             self.run_loopback();
+            self.watch_window(id);
         }
     }
 
@@ -92,6 +93,13 @@ impl Stack {
             Phase::Failed(_) => return,
             Phase::Connecting { .. } => true,
             Phase::Established => false,
+            Phase::Deferred(listener) => {
+                match arrival {
+                    Arrival::Failure(_) => drop(self.connections.remove(&id)),
+                    _ => self.reveal(id, listener),
+                }
+                return self.arrive(id, arrival);
+            }
         };
         // Data or a shutdown implies that the other end has accepted.
         if is_connecting && !matches!(arrival, Arrival::Failure(_)) {
@@ -113,7 +121,9 @@ impl Stack {
             Arrival::Acknowledgment(bytes) => {
                 let unacknowledged = &mut connection.unacknowledged_bytes;
                 *unacknowledged = unacknowledged.saturating_sub(bytes);
-                self.has_news |= *unacknowledged < WRITABLE_BELOW_BYTES && connection.wire.unplug();
+                self.has_news |= connection.is_writable() && connection.wire.unplug();
+                self.cancel_timer(id);
+                self.watch_window(id);
             }
             Arrival::Failure(error) => {
                 let error = match error {
@@ -143,6 +153,10 @@ impl Stack {
             connection.wire.send_end_of_file();
             self.has_news = true;
         }
+        self.has_news |= bytes > 0;
+        let kept = connection.extended_bytes.saturating_sub(bytes);
+        let extended = connection.inbound.len().min(connection.extension_bytes).max(kept);
+        let bytes = bytes + extended - std::mem::replace(&mut connection.extended_bytes, extended);
         if bytes > 0 {
             let route = connection.route;
             self.emit(route, SocketEvent::Received { connection: id, bytes });
@@ -173,7 +187,7 @@ impl Stack {
     }
 
     /// Resets a connection that the program can no longer use.
-    fn abort(&mut self, id: ConnectionId) {
+    pub(super) fn abort(&mut self, id: ConnectionId) {
         if let Some(connection) = self.connections.remove(&id)
             && !matches!(connection.phase, Phase::Failed(_))
         {
@@ -229,8 +243,12 @@ impl Stack {
             return self.abort(id);
         }
         let (route, has_late_data) = (connection.route, !connection.inbound.is_empty());
+        let would_linger = connection.tuning.lingers && connection.is_backed_up();
         if !connection.has_sent_shutdown {
             self.emit(route, SocketEvent::Shutdown { connection: id });
+        }
+        if would_linger {
+            self.notice(Notice::Differs { how: Tuning::LINGER_LIMIT.to_owned() });
         }
         if has_late_data {
             return self.abort(id);
