@@ -11,7 +11,7 @@ use super::nodes;
 use super::run_facts::RunFacts;
 use crate::plan::Plan;
 use crate::run::Ending;
-use crate::run::servers::exit::Exit;
+use crate::run::servers::exit::{Exit, start_hint};
 
 /// `:nodes` of the results. Only a server that exits after the start makes it invalid. `hint` is
 /// about a start that failed.
@@ -23,7 +23,9 @@ pub(super) fn judge(
     hint: Option<&str>,
 ) -> Verdict {
     if let Some(reason) = facts.not_started {
-        let mut findings = with_hint(Finding::of(FindingKind::NotStarted, reason, []), hint);
+        let hint = start_hint(hint, plan.machine_model());
+        let finding = Finding::of(FindingKind::NotStarted, reason, []);
+        let mut findings = with_hint(finding, hint.as_deref());
         findings.extend(violations(facts, ending, traffic));
         return nodes::verdict(findings, Validity::Unknown);
     }

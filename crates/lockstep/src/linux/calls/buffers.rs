@@ -1,6 +1,6 @@
 //! The buffers and socket addresses that a call's arguments point to.
 
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{IpAddr, SocketAddr};
 use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
@@ -10,17 +10,22 @@ use crate::linux::kernel::Result;
 use crate::linux::kernel::call::{Call, failure};
 use crate::linux::kernel::memory::Memory;
 use crate::linux::kernel::poll::{WRITABLE, is_non_blocking};
+use crate::linux::net::address::Family;
 use crate::linux::state::request::{Outcome, Request};
 use crate::linux::state::spinning::count_clock_read;
 use crate::linux::state::tree::Tree;
 use crate::linux::state::wait::{Awaited, Event, Wait};
 
-/// The size of `struct sockaddr_in`.
-const ADDRESS_BYTES: usize = 16;
+/// The size of `struct sockaddr_in`, and that of `struct sockaddr_in6` without its optional scope.
+const IPV4_ADDRESS_BYTES: i32 = 16;
+const IPV6_ADDRESS_BYTES: i32 = 24;
 /// The offsets in `struct msghdr` of the lengths and flags that `recvmsg` writes.
 const NAME_LENGTH_AT: u64 = 8;
 const CONTROL_LENGTH_AT: u64 = 40;
 const FLAGS_AT: u64 = 48;
+/// The size of `struct cmsghdr`, and the kernel's limit on the control messages of one call.
+const CONTROL_HEADER_BYTES: usize = 16;
+const MAX_CONTROL_BYTES: u64 = 128 << 10;
 /// The kernel's limit on the size of one transfer.
 const MAX_TRANSFER_BYTES: u64 = 0x7fff_f000;
 
@@ -37,6 +42,9 @@ pub(crate) enum Layout {
     Message,
 }
 
+/// The level and type of a control message, and its data.
+pub(super) type ControlMessage = ((i32, i32), Vec<u8>);
+
 /// The arguments of a call that sends or receives.
 pub(crate) struct Transfer {
     memory: Memory,
@@ -50,6 +58,8 @@ pub(crate) struct Transfer {
     /// The length of the socket address; for `recvfrom`, the location of that length.
     name_length: u64,
     pub(super) has_control_data: bool,
+    /// The location and length of the control messages.
+    control: [u64; 2],
     /// The location of the `struct msghdr`, if the call has one.
     header: Option<u64>,
 }
@@ -79,6 +89,7 @@ impl Transfer {
             name: 0,
             name_length: 0,
             has_control_data: false,
+            control: [0; 2],
             header: None,
         }
     }
@@ -101,12 +112,13 @@ impl Transfer {
 
     /// The arguments in the `struct msghdr` at this location.
     pub(super) fn of_message(memory: Memory, header: u64, flags: i32) -> Result<Transfer> {
-        let [name, name_length, vector, count, _, control_length] = memory.words(header)?;
+        let [name, name_length, vector, count, control, control_length] = memory.words(header)?;
         Ok(Transfer {
             flags,
             name,
             name_length: u64::from(name_length as u32),
             has_control_data: control_length > 0,
+            control: [control, control_length],
             header: Some(header),
             ..Transfer::of_memory(memory, [vector, count], true)?
         })
@@ -145,8 +157,9 @@ impl Transfer {
     }
 
     /// The destination of a send, if it names one.
-    pub(super) fn destination(&self) -> Result<Option<SocketAddrV4>> {
-        (self.name != 0).then(|| read_address(self.memory, self.name, self.name_length)).transpose()
+    pub(super) fn destination(&self, family: Family) -> Result<Option<SocketAddr>> {
+        let read = || read_udp_address(self.memory, self.name, self.name_length, family);
+        (self.name != 0).then(read).transpose()
     }
 
     /// Writes a received datagram, as far as it fits, and its sender. Returns the call's result.
@@ -165,6 +178,42 @@ impl Transfer {
         self.memory.write(header + CONTROL_LENGTH_AT, &[0; 8])?;
         self.memory.write_i32(header + FLAGS_AT, flags)?;
         write_sized(self.memory, self.name, header + NAME_LENGTH_AT, sender)
+    }
+
+    /// The control messages of a send.
+    pub(super) fn read_control(&self) -> Result<Vec<ControlMessage>> {
+        let bytes = match self.control {
+            [_, 0] => return Ok(Vec::new()),
+            [_, length] if length > MAX_CONTROL_BYTES => return Err(Errno::ENOBUFS.into()),
+            [address, length] => self.memory.vec(address, length as usize)?,
+        };
+        let (mut messages, mut rest) = (Vec::new(), &bytes[..]);
+        while let &[length, _, level, kind, ..] = rest.as_chunks::<4>().0 {
+            let length = u32::from_ne_bytes(length) as usize;
+            let data = rest.get(CONTROL_HEADER_BYTES..length).ok_or(Errno::EINVAL)?;
+            messages.push(((i32::from_ne_bytes(level), i32::from_ne_bytes(kind)), data.to_vec()));
+            rest = rest.get(length.next_multiple_of(8)..).unwrap_or_default();
+        }
+        Ok(messages)
+    }
+
+    /// Adds control messages to a message that has been received, as far as they fit.
+    pub(super) fn write_control(&self, messages: &[ControlMessage]) -> Result<()> {
+        let Some(header) = self.header.filter(|_| !messages.is_empty()) else { return Ok(()) };
+        let ([address, room], mut bytes) = (self.control, Vec::new());
+        for ((level, kind), data) in messages {
+            let length = CONTROL_HEADER_BYTES + data.len();
+            if (bytes.len() + length) as u64 > room {
+                let flags = self.memory.i32(header + FLAGS_AT)?;
+                self.memory.write_i32(header + FLAGS_AT, flags | libc::MSG_CTRUNC)?;
+                break;
+            }
+            let (level, kind) = (level.to_ne_bytes(), kind.to_ne_bytes());
+            bytes.extend([&length.to_ne_bytes()[..], &level, &kind, data].concat());
+            bytes.resize(bytes.len().next_multiple_of(8).min(room as usize), 0);
+        }
+        self.memory.write(address, &bytes)?;
+        self.memory.write_words(header + CONTROL_LENGTH_AT, [bytes.len() as u64])
     }
 }
 
@@ -205,22 +254,49 @@ pub(super) fn read_family(memory: Memory, address: u64) -> Result<i32> {
     Ok(u16::from_ne_bytes(memory.bytes(address)?).into())
 }
 
-/// A `struct sockaddr_in`.
-pub(super) fn read_address(memory: Memory, address: u64, length: u64) -> Result<SocketAddrV4> {
-    if (length as i32) < ADDRESS_BYTES as i32 {
+/// A `struct sockaddr_in` or `struct sockaddr_in6`, in canonical form.
+pub(super) fn read_address(
+    memory: Memory,
+    address: u64,
+    length: u64,
+    family: Family,
+) -> Result<SocketAddr> {
+    let (number, least_bytes) = match family {
+        Family::V4 => (libc::AF_INET, IPV4_ADDRESS_BYTES),
+        Family::V6 => (libc::AF_INET6, IPV6_ADDRESS_BYTES),
+    };
+    if (length as i32) < least_bytes {
         return Err(Errno::EINVAL.into());
     }
-    let [family_0, family_1, port_0, port_1, ip @ ..] = memory.bytes::<8>(address)?;
-    if i32::from(u16::from_ne_bytes([family_0, family_1])) != libc::AF_INET {
+    let [family_0, family_1, port_0, port_1, ipv4 @ ..] = memory.bytes::<8>(address)?;
+    if i32::from(u16::from_ne_bytes([family_0, family_1])) != number {
         return Err(Errno::EAFNOSUPPORT.into());
     }
-    Ok(SocketAddrV4::new(Ipv4Addr::from(ip), u16::from_be_bytes([port_0, port_1])))
+    let ip = match family {
+        Family::V4 => IpAddr::from(ipv4),
+        Family::V6 => IpAddr::from(memory.bytes::<16>(address + 8)?),
+    };
+    Ok(SocketAddr::new(ip.to_canonical(), u16::from_be_bytes([port_0, port_1])))
 }
 
-/// A `struct sockaddr_in`.
-pub(super) fn encode_address(address: SocketAddrV4) -> Vec<u8> {
-    let family = (libc::AF_INET as u16).to_ne_bytes();
-    [&family[..], &address.port().to_be_bytes(), &address.ip().octets(), &[0; 8]].concat()
+/// The destination of a UDP socket, which may be a `struct sockaddr_in` in either family.
+pub(super) fn read_udp_address(
+    memory: Memory,
+    address: u64,
+    length: u64,
+    family: Family,
+) -> Result<SocketAddr> {
+    let is_ipv4 = family == Family::V4 || read_family(memory, address)? == libc::AF_INET;
+    read_address(memory, address, length, if is_ipv4 { Family::V4 } else { Family::V6 })
+}
+
+/// A `struct sockaddr_in` or `struct sockaddr_in6`.
+pub(super) fn encode_address(address: SocketAddr) -> Vec<u8> {
+    let (family, rest) = match address.ip() {
+        IpAddr::V4(ip) => (libc::AF_INET, [&ip.octets()[..], &[0; 8]].concat()),
+        IpAddr::V6(ip) => (libc::AF_INET6, [&[0; 4][..], &ip.octets(), &[0; 4]].concat()),
+    };
+    [&(family as u16).to_ne_bytes()[..], &address.port().to_be_bytes(), &rest].concat()
 }
 
 /// A `struct sockaddr_nl`.

@@ -33,7 +33,9 @@ use crate::linux::state::thread::{State, Thread};
 use crate::linux::state::tree::{Scheduler, Spinning, Tree};
 use crate::linux::state::{readiness, syncs};
 use crate::machine::SyncMode;
-use crate::net::{Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent};
+use crate::net::{
+    Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, ServedPorts, SocketEvent,
+};
 use crate::outcome::{Activity, Notice, Output, StuckThread, call_name};
 use crate::program::Program;
 
@@ -145,6 +147,7 @@ impl Tree {
             return Some(now_ns);
         }
         let waits = self.tasks.threads.values().filter_map(Thread::deadline_ns);
+        let waits = waits.chain(self.net.as_ref().and_then(|stack| stack.deadline_ns(now_ns)));
         waits.chain(self.timers.deadline_ns()).chain(self.storage.deadline_ns(now_ns)).min()
     }
 
@@ -257,6 +260,10 @@ impl Tree {
             stack.poll();
         }
         stack.take_events()
+    }
+
+    pub(crate) fn served_ports(&self) -> ServedPorts {
+        self.net.as_ref().map(|stack| stack.served_ports.clone()).unwrap_or_default()
     }
 
     pub(crate) fn listeners(&self) -> Vec<SocketAddrV4> {

@@ -1,23 +1,22 @@
 //! The state of one simulated socket, and of one end of a connection.
 
 use std::collections::VecDeque;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{IpAddr, SocketAddr};
 
 use nix::errno::Errno;
 
-use super::options::Options;
+use super::address::Family;
+use super::options::{IPV6_ONLY, Options, RECEIVE_BUFFER};
 pub(crate) use super::wire::Inode;
-use super::wire::Wire;
-use crate::net::{ConnectionId, KeepAlive};
-
-/// The address of a socket that has not been bound.
-pub(crate) const UNBOUND: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
+use super::wire::{FAR_BUFFER_BYTES, Wire};
+use crate::net::{ConnectionId, KeepAlive, Tuning, WINDOW_BYTES};
 
 #[derive(Debug)]
 pub(crate) struct Socket {
     /// A sequence number, which orders sockets in the same way in every run.
     pub(super) number: u64,
-    pub(crate) local: SocketAddrV4,
+    pub(crate) family: Family,
+    pub(crate) local: SocketAddr,
     pub(crate) options: Options,
     pub(crate) state: State,
 }
@@ -55,6 +54,15 @@ pub(crate) enum State {
 }
 
 impl Socket {
+    /// Whether it would receive what is sent to `destination`, if it were bound to `bound`.
+    pub(super) fn covers(&self, bound: IpAddr, destination: IpAddr) -> bool {
+        let is_of_family = match destination {
+            IpAddr::V4(_) => !self.options.is_on(IPV6_ONLY),
+            IpAddr::V6(_) => bound.is_ipv6(),
+        };
+        bound == destination || bound.is_unspecified() && is_of_family
+    }
+
     pub(crate) fn is_tcp(&self) -> bool {
         !matches!(self.state, State::Udp | State::Netlink { .. })
     }
@@ -78,19 +86,28 @@ pub(super) struct Connection {
     pub(super) wire: Wire,
     /// `None` until the program has accepted it.
     pub(super) socket: Option<Inode>,
-    pub(super) local: SocketAddrV4,
-    pub(super) remote: SocketAddrV4,
+    pub(super) local: SocketAddr,
+    pub(super) remote: SocketAddr,
     pub(super) route: Route,
     pub(super) phase: Phase,
     /// Whether `connect` or `accept` has returned it as established.
     pub(super) is_reported: bool,
     pub(super) unacknowledged_bytes: usize,
-    /// Delivered data for which the receive buffer has no room yet.
+    /// The limit on the unacknowledged bytes.
+    pub(super) window_bytes: usize,
+    /// Delivered data for which the wire has no room yet.
     pub(super) inbound: VecDeque<u8>,
+    /// How much larger the receive buffer is than the wire.
+    pub(super) extension_bytes: usize,
+    /// The inbound bytes that count as received, because they fit in that extension.
+    pub(super) extended_bytes: usize,
     pub(super) input: Input,
     pub(super) has_sent_shutdown: bool,
     /// The settings that the caller was last told.
     pub(super) keep_alive: Option<KeepAlive>,
+    pub(super) tuning: Tuning,
+    /// Whether the program has asked for the unacknowledged bytes, whose count must then be exact.
+    pub(super) is_inspected: bool,
     /// Increases whenever its socket may have become ready.
     pub(super) version: u64,
 }
@@ -98,8 +115,8 @@ pub(super) struct Connection {
 impl Connection {
     pub(super) fn new(
         wire: Wire,
-        local: SocketAddrV4,
-        remote: SocketAddrV4,
+        local: SocketAddr,
+        remote: SocketAddr,
         route: Route,
         phase: Phase,
     ) -> Connection {
@@ -116,8 +133,33 @@ impl Connection {
             input: Input::Open,
             has_sent_shutdown: false,
             keep_alive: None,
+            tuning: Tuning::default(),
+            is_inspected: false,
+            window_bytes: WINDOW_BYTES,
+            extension_bytes: 0,
+            extended_bytes: 0,
             version: 0,
         }
+    }
+
+    /// Applies the buffer sizes of its socket.
+    pub(super) fn resize(&mut self, options: &Options) {
+        self.window_bytes = options.window_bytes();
+        if let Some(bytes) = options.positive(RECEIVE_BUFFER) {
+            self.wire.resize(bytes);
+            self.extension_bytes = bytes.saturating_sub(FAR_BUFFER_BYTES);
+        }
+    }
+
+    /// As in Linux, a full socket becomes writable again once a third of its window is free.
+    pub(super) fn is_writable(&self) -> bool {
+        self.unacknowledged_bytes < self.window_bytes / 3 * 2
+    }
+
+    /// Whether much data is waiting for the other end. The caller withholds the acknowledgment of
+    /// half as much at most.
+    pub(super) fn is_backed_up(&self) -> bool {
+        self.unacknowledged_bytes >= self.window_bytes.min(WINDOW_BYTES) / 2
     }
 }
 
@@ -135,6 +177,8 @@ pub(super) enum Route {
     Network,
     /// On this machine; `None` while the listener's backlog is full.
     Loopback(Option<ConnectionId>),
+    /// It is the machine's name server.
+    NameServer,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -143,6 +187,8 @@ pub(super) enum Phase {
         /// Whether a thread is blocked in `connect`.
         is_awaited: bool,
     },
+    /// It is hidden from this listener until data arrives (`TCP_DEFER_ACCEPT`).
+    Deferred(Inode),
     Established,
     /// It failed in a listener's backlog. The error is raised once the program has accepted it.
     Failed(Errno),

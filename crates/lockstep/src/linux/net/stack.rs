@@ -4,27 +4,38 @@
 //! - `table`: the lists of sockets in `/proc/net`;
 //! - `handshake`: listening, connecting and accepting;
 //! - `transfer`: sending, receiving, and the end of a connection;
-//! - `datagrams`: UDP.
+//! - `settings`, `timers`: the effects of options on a connection;
+//! - `datagrams`: UDP;
+//! - `name_server`: connections to the name server.
 
 mod datagrams;
 mod handshake;
+mod name_server;
 mod ports;
+mod settings;
 mod table;
+mod timers;
 mod transfer;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{IpAddr, SocketAddr};
 use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
 
+use self::timers::Timers;
+use super::address::{Family, NAME_SERVER};
+use super::interfaces::ETHERNET_MTU;
 use super::options::Options;
-use super::socket::{Connection, Inode, Phase, Route, Snapshot, Socket, State, UNBOUND};
+use super::socket::{Connection, Inode, Phase, Route, Snapshot, Socket, State};
 use super::udp::UdpSocket;
 use super::wire::Wiring;
 use crate::linux::kernel::{sockets, sys};
 use crate::linux::models::rng::Rng;
-use crate::net::{Arrival, ConnectionError, ConnectionId, Datagram, Network, SocketEvent};
+use crate::net::{
+    Arrival, ConnectionError, ConnectionId, Datagram, Network, ServedPorts, SocketEvent,
+};
+use crate::outcome::Notice;
 
 /// The number of sockets at which the closed ones are first removed.
 const MIN_SWEEP_SOCKETS: usize = 256;
@@ -42,6 +53,12 @@ pub(crate) struct Stack {
     /// The connections within this machine that no listener has admitted yet.
     unadmitted: BTreeSet<ConnectionId>,
     udp: BTreeMap<Inode, UdpSocket>,
+    pub(crate) served_ports: ServedPorts,
+    /// For each local port, the address of `localhost` to which it last sent a forwarded datagram.
+    forwarded: BTreeMap<u16, IpAddr>,
+    /// The start of an incomplete query, for each connection to the name server.
+    queries: BTreeMap<ConnectionId, Vec<u8>>,
+    timers: Timers,
     next_socket: u64,
     next_connection: u64,
     next_port: u16,
@@ -50,12 +67,15 @@ pub(crate) struct Stack {
     /// Datagrams for the caller, and how much memory they take.
     outgoing: Vec<Datagram>,
     outgoing_bytes: usize,
-    /// Events of connections within this machine, each with the end that it is for.
+    /// Events of connections within this machine, each with the end that it is for. The name
+    /// server has no end of its own, so its events have that of their sender.
     looped: VecDeque<(ConnectionId, SocketEvent)>,
     /// Whether a socket of the program may have become ready.
     pub(crate) has_news: bool,
     /// Whether a call failed because the supervisor had no descriptor left.
     pub(crate) is_exhausted: bool,
+    /// The limits that were reached, until the supervisor records them.
+    pub(crate) notices: Vec<Notice>,
 }
 
 impl Stack {
@@ -69,6 +89,10 @@ impl Stack {
             congested: BTreeSet::new(),
             unadmitted: BTreeSet::new(),
             udp: BTreeMap::new(),
+            served_ports: ServedPorts::new(),
+            forwarded: BTreeMap::new(),
+            queries: BTreeMap::new(),
+            timers: Timers::default(),
             next_socket: 0,
             next_connection: 0,
             next_port: ports::first_ephemeral(rng),
@@ -78,22 +102,30 @@ impl Stack {
             looped: VecDeque::new(),
             has_news: false,
             is_exhausted: false,
+            notices: Vec::new(),
         })
     }
 
     /// Registers a socket that the program has just created or accepted.
-    pub(crate) fn add(&mut self, near: &OwnedFd, state: State) -> nix::Result<Inode> {
+    pub(crate) fn add(
+        &mut self,
+        near: &OwnedFd,
+        family: Family,
+        state: State,
+    ) -> nix::Result<Inode> {
         if self.sockets.len() >= self.sweep_at_sockets {
             self.sweep()?;
         }
         let inode = self.wiring.track(near)?;
+        let local = family.unbound();
         if matches!(state, State::Udp) {
-            let socket = UdpSocket::new(near, inode).inspect_err(|_| self.is_exhausted = true)?;
+            let socket =
+                UdpSocket::new(near, inode, local).inspect_err(|_| self.is_exhausted = true)?;
             self.udp.insert(inode, socket);
         }
         self.next_socket += 1;
         let socket =
-            Socket { number: self.next_socket, local: UNBOUND, options: Options::default(), state };
+            Socket { number: self.next_socket, family, local, options: Options::default(), state };
         self.sockets.insert(inode, socket);
         Ok(inode)
     }
@@ -131,7 +163,9 @@ impl Stack {
     fn add_connection(&mut self, connection: Connection) -> ConnectionId {
         let id = ConnectionId(self.next_connection);
         self.next_connection += 1;
-        self.is_exhausted |= self.wiring.watch(&connection.wire, id).is_err();
+        if !matches!(connection.phase, Phase::Deferred(_)) {
+            self.is_exhausted |= self.wiring.watch(&connection.wire, id).is_err();
+        }
         self.connections.insert(id, connection);
         id
     }
@@ -147,17 +181,25 @@ impl Stack {
     }
 
     /// Whether an address means this machine.
-    fn is_own(&self, address: Ipv4Addr) -> bool {
+    fn is_own(&self, address: IpAddr) -> bool {
+        let is_loopback = match address {
+            IpAddr::V4(it) if !self.network.is_container => it.octets()[..3] == [127, 0, 0],
+            _ => address.is_loopback(),
+        };
         address == self.network.address
             || address.is_unspecified()
-            || address.octets()[..3] == [127, 0, 0] && !self.is_listed(address)
+            || is_loopback && !self.is_listed(address)
     }
 
-    fn is_listed(&self, address: Ipv4Addr) -> bool {
+    fn is_listed(&self, address: IpAddr) -> bool {
         self.network.hosts.iter().any(|&(_, listed)| listed == address)
     }
 
-    pub(crate) fn peer_address(&self, inode: Inode) -> Option<SocketAddrV4> {
+    fn is_name_server(&self, address: SocketAddr) -> bool {
+        self.network.is_container && address == NAME_SERVER
+    }
+
+    pub(crate) fn peer_address(&self, inode: Inode) -> Option<SocketAddr> {
         if let Some(socket) = self.udp.get(&inode) {
             return socket.peer;
         }
@@ -165,9 +207,15 @@ impl Stack {
         (connection.phase == Phase::Established).then_some(connection.remote)
     }
 
-    /// The number of sent bytes that the other end has not acknowledged.
-    pub(crate) fn unacknowledged_bytes(&self, inode: Inode) -> usize {
-        self.connection_of(inode).map_or(0, |(_, connection)| connection.unacknowledged_bytes)
+    /// The size of the largest packet that a connected socket can send.
+    pub(crate) fn path_mtu(&self, inode: Inode) -> Option<u16> {
+        Some(if self.is_own(self.peer_address(inode)?.ip()) { u16::MAX } else { ETHERNET_MTU })
+    }
+
+    fn notice(&mut self, notice: Notice) {
+        if !self.notices.contains(&notice) {
+            self.notices.push(notice);
+        }
     }
 
     /// Returns a socket's pending error, and clears it.
@@ -192,19 +240,6 @@ impl Stack {
         }
     }
 
-    /// Reports a socket's keep-alive settings to the caller, if they have changed.
-    pub(crate) fn update_keep_alive(&mut self, inode: Inode) {
-        let socket = &self.sockets[&inode];
-        let settings = socket.options.keep_alive();
-        if let State::Connected(id) = socket.state
-            && let Some(connection) = self.connections.get_mut(&id)
-            && std::mem::replace(&mut connection.keep_alive, settings) != settings
-        {
-            let route = connection.route;
-            self.emit(route, SocketEvent::KeepAlive { connection: id, settings });
-        }
-    }
-
     pub(crate) fn take_events(&mut self) -> Vec<SocketEvent> {
         std::mem::take(&mut self.events)
     }
@@ -212,15 +247,17 @@ impl Stack {
     /// Queues an event for the other end. Consecutive events of a connection are merged if they are
     /// of the same kind.
     fn emit(&mut self, route: Route, event: SocketEvent) {
-        use SocketEvent::{Data, KeepAlive, Received};
+        use SocketEvent::{Data, KeepAlive, Received, Tuned};
         match route {
             Route::Loopback(peer) => self.looped.extend(peer.map(|peer| (peer, event))),
+            Route::NameServer => self.looped.push_back((event.connection(), event)),
             Route::Network => {
                 let id = event.connection();
                 match (self.events.iter_mut().rfind(|last| last.connection() == id), event) {
                     (Some(Data { bytes, .. }), Data { bytes: more, .. }) => bytes.extend(more),
                     (Some(Received { bytes, .. }), Received { bytes: more, .. }) => *bytes += more,
-                    (Some(last @ KeepAlive { .. }), event @ KeepAlive { .. }) => *last = event,
+                    (Some(last @ KeepAlive { .. }), event @ KeepAlive { .. })
+                    | (Some(last @ Tuned { .. }), event @ Tuned { .. }) => *last = event,
                     (_, event) => self.events.push(event),
                 }
             }
@@ -232,17 +269,21 @@ impl Stack {
         const RESET: Arrival<'_> = Arrival::Failure(ConnectionError::Reset);
         while let Some((peer, event)) = self.looped.pop_front() {
             match event {
+                event if event.connection() == peer => self.serve_names(event),
                 SocketEvent::Data { connection, .. } if !self.connections.contains_key(&peer) => {
                     self.arrive(connection, RESET);
                 }
                 SocketEvent::Data { bytes, .. } => self.arrive(peer, Arrival::Data(&bytes)),
                 SocketEvent::Shutdown { .. } => self.arrive(peer, Arrival::Shutdown),
-                SocketEvent::Reset { .. } => self.arrive(peer, RESET),
+                SocketEvent::Reset { .. } | SocketEvent::TimedOut { .. } => {
+                    self.arrive(peer, RESET)
+                }
                 SocketEvent::Received { bytes, .. } => {
                     self.arrive(peer, Arrival::Acknowledgment(bytes));
                 }
                 SocketEvent::Connect { .. }
                 | SocketEvent::Close { .. }
+                | SocketEvent::Tuned { .. }
                 | SocketEvent::KeepAlive { .. } => {}
             }
         }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use glomers_world::ExitReport;
+use glomers_world::{ExitReport, MachineModel};
 
 use super::logs::{Announcement, Logs};
 use crate::plan::Plan;
@@ -16,6 +16,18 @@ pub(super) fn attribute(exit: &mut ExitReport, logs: &Logs) {
     if let Some(server) = logs.ended(&exit.node) {
         exit.stderr_tail = logs.lines(&exit.node, &server);
         exit.stderr_tail.push(Announcement::Ended(&server).to_string());
+    }
+}
+
+/// The hint about a cluster that did not start. For an older file, it ends with the newer version.
+pub(crate) fn start_hint(hint: Option<&str>, machine: MachineModel) -> Option<String> {
+    let version = (machine != MachineModel::Container).then_some(
+        "a packaged server may need `version = 3` in the cluster file, which gives each host a \
+         private address, IPv6, a name server, and its own /etc, /run and /var.",
+    );
+    match (hint, version) {
+        (Some(hint), Some(version)) => Some(format!("{hint} Also, {version}")),
+        _ => hint.or(version).map(str::to_owned),
     }
 }
 

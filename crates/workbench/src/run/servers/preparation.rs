@@ -157,6 +157,6 @@ fn run(
         "the `prepare` command of server `{}` {outcome}.{}{notes}{}",
         command.name,
         quote_end(&logs.lines(&node, &command.name)),
-        hint.map(|hint| format!("\nhint: {hint}")).unwrap_or_default()
+        exit::start_hint(hint, machine).map(|hint| format!("\nhint: {hint}")).unwrap_or_default()
     )))
 }

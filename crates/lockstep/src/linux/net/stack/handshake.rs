@@ -1,7 +1,7 @@
 //! Establishing connections: `listen`, `connect` and `accept`.
 
 use std::collections::VecDeque;
-use std::net::SocketAddrV4;
+use std::net::{SocketAddr, SocketAddrV4};
 use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
@@ -9,7 +9,7 @@ use nix::errno::Errno;
 use super::Stack;
 use crate::linux::net::socket::{Connection, Inode, Phase, Route, State};
 use crate::linux::net::wire::{self, Wire};
-use crate::net::{Arrival, ConnectionError, ConnectionId, SocketEvent};
+use crate::net::{Arrival, ConnectionError, ConnectionId, Port, SocketEvent};
 
 /// Linux's default limit on a backlog (`somaxconn`).
 const MAX_BACKLOG: u32 = 4096;
@@ -26,6 +26,7 @@ impl Stack {
                 wire::listen(near, inode)?;
                 self.socket_mut(inode).state =
                     State::Listening { backlog: VecDeque::new(), capacity: wanted };
+                self.record_served(inode, Port::Tcp(self.socket(inode).local.port()));
             }
             State::Udp | State::Netlink { .. } => return Err(Errno::EOPNOTSUPP),
             _ => return Err(Errno::EINVAL),
@@ -39,7 +40,7 @@ impl Stack {
         &mut self,
         inode: Inode,
         near: &OwnedFd,
-        remote: SocketAddrV4,
+        remote: SocketAddr,
         is_awaited: bool,
     ) -> nix::Result<()> {
         match &mut self.sockets.get_mut(&inode).ok_or(Errno::EBADF)?.state {
@@ -67,32 +68,45 @@ impl Stack {
         &mut self,
         inode: Inode,
         near: &OwnedFd,
-        remote: SocketAddrV4,
+        remote: SocketAddr,
         is_awaited: bool,
     ) -> nix::Result<()> {
+        self.check_reachable(remote.ip())?;
         let (local, remote) = self.route(inode, remote)?;
+        let route = if self.is_name_server(remote) {
+            Route::NameServer
+        } else if self.is_own(remote.ip())
+            && !self.is_forwarded(remote.ip(), Port::Tcp(remote.port()))?
+        {
+            Route::Loopback(None)
+        } else {
+            Route::Network
+        };
         let state = std::mem::replace(&mut self.socket_mut(inode).state, State::Unconnected);
         let mut wire = match state {
             State::Rejected { wire, .. } => wire,
             _ => self.wiring.attach(near).inspect_err(|_| self.is_exhausted = true)?,
         };
         wire.plug(near)?;
-        let route = if self.is_own(*remote.ip()) { Route::Loopback(None) } else { Route::Network };
         let connection =
             Connection::new(wire, local, remote, route, Phase::Connecting { is_awaited });
         let id = self.add_connection(Connection { socket: Some(inode), ..connection });
         self.socket_mut(inode).state = State::Connected(id);
+        let [local, remote] = self.outbound(local, remote);
         self.emit(route, SocketEvent::Connect { connection: id, local, remote });
-        self.update_keep_alive(inode);
-        self.unadmitted.extend((route != Route::Network).then_some(id));
+        self.apply_options(inode);
+        self.unadmitted.extend((route == Route::Loopback(None)).then_some(id));
         self.connect_loopback();
+        if route == Route::NameServer {
+            self.run_loopback();
+        }
         Ok(())
     }
 
     /// Tries to complete the pending connections within this machine.
     pub(super) fn connect_loopback(&mut self) {
         for id in std::mem::take(&mut self.unadmitted) {
-            let Some(&Connection { local, remote, .. }) = self.connections.get(&id) else {
+            let Some(&Connection { local, remote, tuning, .. }) = self.connections.get(&id) else {
                 continue;
             };
             match self.enqueue(remote, local, Route::Loopback(Some(id))) {
@@ -100,9 +114,13 @@ impl Stack {
                     self.connections.entry(id).and_modify(|connection| {
                         connection.route = Route::Loopback(Some(peer));
                     });
+                    self.cancel_timer(id);
                     self.arrive(id, Arrival::Accepted);
                 }
-                Err(ConnectionError::TimedOut) => drop(self.unadmitted.insert(id)),
+                Err(ConnectionError::TimedOut) => {
+                    self.unadmitted.insert(id);
+                    self.set_timer(id, tuning.connect_timeout);
+                }
                 Err(error) => self.arrive(id, Arrival::Failure(error)),
             }
         }
@@ -117,14 +135,14 @@ impl Stack {
         if *local.ip() != self.network.address {
             return Err(ConnectionError::Refused);
         }
-        self.enqueue(local, remote, Route::Network)
+        self.enqueue(local.into(), remote.into(), Route::Network)
     }
 
     /// Adds an established connection to the backlog of a listener.
     fn enqueue(
         &mut self,
-        local: SocketAddrV4,
-        remote: SocketAddrV4,
+        local: SocketAddr,
+        remote: SocketAddr,
         route: Route,
     ) -> Result<ConnectionId, ConnectionError> {
         wire::await_forks();
@@ -137,7 +155,13 @@ impl Stack {
                     return Err(ConnectionError::TimedOut);
                 }
             }
-            let wire = match Wire::to_listener(listener) {
+            let delay = self.socket(listener).options.accept_delay();
+            let wire = Wire::unattached().and_then(|wire| match delay {
+                None => wire.reach(listener).map(|()| wire),
+                Some(_) if self.wiring.open_sockets()?.contains(&listener) => Ok(wire),
+                Some(_) => Err(Errno::ECONNREFUSED),
+            });
+            let wire = match wire {
                 Ok(wire) => wire,
                 Err(Errno::ECONNREFUSED) => {
                     self.sockets.remove(&listener);
@@ -148,15 +172,14 @@ impl Stack {
                     return Err(ConnectionError::TimedOut);
                 }
             };
-            let id = self.add_connection(Connection::new(
-                wire,
-                local,
-                remote,
-                route,
-                Phase::Established,
-            ));
-            if let State::Listening { backlog, .. } = &mut self.socket_mut(listener).state {
-                backlog.push_back(id);
+            let phase =
+                if delay.is_some() { Phase::Deferred(listener) } else { Phase::Established };
+            let mut connection = Connection::new(wire, local, remote, route, phase);
+            connection.resize(&self.socket(listener).options);
+            let id = self.add_connection(connection);
+            match (delay, &mut self.socket_mut(listener).state) {
+                (None, State::Listening { backlog, .. }) => backlog.push_back(id),
+                _ => self.set_timer(id, delay.unwrap_or_default()),
             }
             self.has_news = true;
             return Ok(id);
@@ -164,21 +187,33 @@ impl Stack {
         Err(ConnectionError::Refused)
     }
 
+    /// Adds a deferred connection to the backlog of its listener, or resets it if that is closed.
+    pub(super) fn reveal(&mut self, id: ConnectionId, listener: Inode) {
+        self.cancel_timer(id);
+        wire::await_forks();
+        let Some(connection) = self.connections.get_mut(&id) else { return };
+        match self.sockets.get_mut(&listener).map(|socket| &mut socket.state) {
+            Some(State::Listening { backlog, .. }) if connection.wire.reach(listener).is_ok() => {
+                backlog.push_back(id);
+                connection.phase = Phase::Established;
+                self.is_exhausted |= self.wiring.watch(&connection.wire, id).is_err();
+                self.has_news = true;
+            }
+            _ => self.abort(id),
+        }
+    }
+
     /// Registers the socket that the kernel has just accepted from a listener, which belongs to the
-    /// oldest connection in the backlog. Returns the remote address.
-    pub(crate) fn accepted(
-        &mut self,
-        listener: Inode,
-        near: &OwnedFd,
-    ) -> nix::Result<SocketAddrV4> {
+    /// oldest connection in the backlog. Returns the remote address, in the socket's family.
+    pub(crate) fn accepted(&mut self, listener: Inode, near: &OwnedFd) -> nix::Result<SocketAddr> {
         let listener = self.socket_mut(listener);
         let State::Listening { backlog, .. } = &mut listener.state else {
             return Err(Errno::EINVAL);
         };
         let id = backlog.pop_front().ok_or(Errno::ECONNABORTED)?;
-        let options = listener.options.clone();
+        let (family, options) = (listener.family, listener.options.clone());
         Wire::prepare(near)?;
-        let inode = self.add(near, State::Connected(id))?;
+        let inode = self.add(near, family, State::Connected(id))?;
         let connection = self.connections.get_mut(&id).ok_or(Errno::ECONNABORTED)?;
         (connection.socket, connection.is_reported) = (Some(inode), true);
         let (local, remote, phase) = (connection.local, connection.remote, connection.phase);
@@ -186,14 +221,14 @@ impl Stack {
         (socket.local, socket.options) = (local, options);
         match phase {
             Phase::Failed(error) => self.fail(id, error),
-            _ => self.update_keep_alive(inode),
+            _ => self.apply_options(inode),
         }
         self.connect_loopback();
-        Ok(remote)
+        Ok(family.present(remote))
     }
 
     /// The address of a socket's own end.
-    pub(crate) fn local_address(&self, inode: Inode) -> SocketAddrV4 {
+    pub(crate) fn local_address(&self, inode: Inode) -> SocketAddr {
         self.connection_of(inode).map_or(self.socket(inode).local, |(_, it)| it.local)
     }
 }
