@@ -29,7 +29,7 @@ use glomers_lockstep::net::ConnectionId;
 use glomers_node::{NodeId, Random, Time};
 
 use self::datagrams::Datagrams;
-use self::localhost::Localhost;
+use self::localhost::{Attempt, Localhost};
 use self::machines::Machines;
 pub use self::machines::{MAX_TCP_NODES, client_name, machine_of_client, node_address};
 use self::stream::{EndState, Stream};
@@ -93,6 +93,8 @@ pub(crate) enum TransportTimer {
     Connection(ConnectionTimer),
     /// The datagram with this key is due.
     Datagram(u64),
+    /// A host learns that no machine serves the port that it has tried.
+    Refusal(HostIndex, Attempt),
 }
 
 /// A timer of one side of a connection. It has no effect if it has become obsolete.
@@ -149,6 +151,7 @@ impl Stack<'_> {
         let ConnectionTimer { number, side, kind } = match timer {
             TransportTimer::Connection(timer) => timer,
             TransportTimer::Datagram(key) => return self.land(key),
+            TransportTimer::Refusal(host, attempt) => return self.report_refusal(host, attempt),
         };
         self.update(number, |stack, stream| match kind {
             TimerKind::Transit => stack.advance(stream, side),

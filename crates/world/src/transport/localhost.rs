@@ -7,14 +7,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 use glomers_lockstep::Process;
-use glomers_lockstep::net::{Datagram, Port, ServedPorts};
+use glomers_lockstep::net::{ConnectionError, ConnectionId, Datagram, Port, ServedPorts};
 use glomers_node::{NodeId, Time};
 use glomers_protocol::text::list;
 
-use super::Stack;
 use super::machines::MachineIndex;
+use super::{Stack, TransportTimer};
 use crate::ids::HostIndex;
 use crate::model_limit::{Deviation, ModelLimit};
+use crate::network::MIN_SEGMENT_LATENCY;
 
 /// How many hosts a message lists.
 const MAX_LISTED: usize = 4;
@@ -28,6 +29,14 @@ pub(crate) struct Localhost {
     flows: BTreeSet<(SocketAddrV4, SocketAddrV4)>,
     /// The last connection to a port that no machine had served.
     pub(crate) last_refusal: Option<(Time, u16)>,
+}
+
+/// Traffic that has no machine to go to.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Attempt {
+    Connection(ConnectionId),
+    /// A datagram's source and destination.
+    Datagram(SocketAddrV4, SocketAddrV4),
 }
 
 impl Localhost {
@@ -68,8 +77,7 @@ impl Stack<'_> {
         let Datagram { source, destination, .. } = *packet;
         let Some(to) = self.destination(host, *destination.ip(), Port::Udp(destination.port()))
         else {
-            self.hosts[host.slot()].lockstep_mut()?.refuse_datagram(source, destination);
-            self.transport.woken.push(host);
+            self.refuse(host, Attempt::Datagram(source, destination));
             return None;
         };
         packet.destination.set_ip(self.transport.machines[to].address);
@@ -80,6 +88,21 @@ impl Stack<'_> {
             flows.insert(flow);
         }
         Some(to)
+    }
+
+    /// Refuses an attempt. That takes a moment, so time passes for a program that keeps trying.
+    pub(super) fn refuse(&mut self, host: HostIndex, attempt: Attempt) {
+        let timer = TransportTimer::Refusal(host, attempt);
+        self.transport.new_timers.push((self.now + MIN_SEGMENT_LATENCY, timer));
+    }
+
+    pub(super) fn report_refusal(&mut self, host: HostIndex, attempt: Attempt) {
+        let Some(process) = self.hosts[host.slot()].lockstep_mut() else { return };
+        match attempt {
+            Attempt::Connection(id) => process.fail_connection(id, ConnectionError::Refused),
+            Attempt::Datagram(source, destination) => process.refuse_datagram(source, destination),
+        }
+        self.transport.woken.push(host);
     }
 
     /// The ports that a machine's hosts have served so far.

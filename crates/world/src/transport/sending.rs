@@ -3,10 +3,11 @@
 use std::net::SocketAddrV4;
 use std::time::Duration;
 
-use glomers_lockstep::net::{ConnectionError, ConnectionId, Port, SocketEvent};
+use glomers_lockstep::net::{ConnectionId, Port, SocketEvent};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::Stack;
+use super::localhost::Attempt;
 use super::stream::{End, EndState, Payload, Stream};
 use crate::connection::{Connection, ConnectionEvent, ResetCause, Side};
 use crate::ids::HostIndex;
@@ -48,10 +49,7 @@ impl Stack<'_> {
         let to = self.destination(host, *remote.ip(), Port::Tcp(remote.port()));
         let machines = &self.transport.machines;
         let Some((from, to)) = machines.running(host).zip(to) else {
-            if let Some(process) = self.hosts[host.slot()].lockstep_mut() {
-                process.fail_connection(id, ConnectionError::Refused);
-            }
-            return self.transport.woken.push(host);
+            return self.refuse(host, Attempt::Connection(id));
         };
         let remote = SocketAddrV4::new(machines[to].address, remote.port());
         let number = self.transport.next_number;
