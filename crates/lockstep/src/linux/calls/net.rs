@@ -58,7 +58,3 @@ fn refuse(tree: &mut Tree, name: impl Into<String>, error: Errno) -> Error {
     tree.notice(Notice::UnsupportedCall { name: name.into() });
     error.into()
 }
-
-fn is_netlink(tree: &mut Tree, socket: Inode) -> bool {
-    tree.stack().socket(socket).is_netlink()
-}

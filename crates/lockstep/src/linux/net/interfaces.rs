@@ -89,7 +89,8 @@ pub(super) fn table(network: &Network, name: &[u8]) -> Option<String> {
             "{loopback} 80 {any} 00 {any} 00000000 00000001 00000000 80200001       lo"
         )],
         b"route" => {
-            let heading = "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT";
+            let heading = "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\t\
+                           MTU\tWindow\tIRTT";
             let rows = routes(network).into_iter().map(|route| {
                 let flags = libc::RTF_UP | route.gateway.map_or(0, |_| libc::RTF_GATEWAY);
                 let gateway = route.gateway.unwrap_or(Ipv4Addr::UNSPECIFIED);

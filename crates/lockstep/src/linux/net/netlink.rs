@@ -9,21 +9,23 @@ use nix::libc;
 use super::interfaces::{ETHERNET, Interface, LOOPBACK, Route, interfaces, mask, routes};
 use crate::net::Network;
 
-/// The netlink address of every socket of the program.
-pub(crate) const PORT: u32 = 1;
+/// The netlink address of a socket that has not chosen one.
+pub(crate) const DEFAULT_PORT: u32 = 1;
 /// The sizes of `struct nlmsghdr`, `struct ifinfomsg` and `struct rtmsg`.
 const HEADER_BYTES: usize = 16;
 const LINK_BYTES: usize = 16;
 const ROUTE_BYTES: usize = 12;
+/// `IF_OPER_UP`.
+const OPERATIONAL: u8 = 6;
 
-/// The datagrams that answer a request. `None` if the request is not simulated.
-pub(crate) fn answer(network: &Network, request: &[u8]) -> Option<Vec<Vec<u8>>> {
+/// The datagrams that answer a request from a port. `None` if the request is not simulated.
+pub(crate) fn answer(network: &Network, port: u32, request: &[u8]) -> Option<Vec<Vec<u8>>> {
     let (header, body) = request.split_at_checked(HEADER_BYTES)?;
     let [kind, flags] = [4, 6].map(|at| u16::from_ne_bytes([header[at], header[at + 1]]));
     let message = |kind: u16, flags: i32, payload: &[u8]| {
         let length = ((HEADER_BYTES + payload.len()) as u32).to_ne_bytes();
         let (kind, flags) = (kind.to_ne_bytes(), (flags as u16).to_ne_bytes());
-        [&length[..], &kind, &flags, &header[8..12], &PORT.to_ne_bytes(), payload].concat()
+        [&length[..], &kind, &flags, &header[8..12], &port.to_ne_bytes(), payload].concat()
     };
     let status = |error: i32| {
         message(libc::NLMSG_ERROR as u16, 0, &[&(-error).to_ne_bytes(), header].concat())
@@ -49,7 +51,7 @@ fn list(network: &Network, kind: u16, family: i32) -> Option<Vec<Vec<u8>>> {
     let wants = |wanted| family == libc::AF_UNSPEC || family == wanted;
     let mut entries = Vec::new();
     match kind {
-        libc::RTM_GETLINK => entries.extend(interfaces(network).iter().map(link)),
+        libc::RTM_GETLINK => entries.extend(interfaces(network).iter().map(|it| link(network, it))),
         libc::RTM_GETADDR => {
             if wants(libc::AF_INET) {
                 entries.extend(interfaces(network).iter().map(address));
@@ -74,7 +76,13 @@ fn look_up(network: &Network, kind: u16, body: &[u8]) -> Option<nix::Result<Vec<
             let is_meant = |it: &&Interface| {
                 body[4..8] == it.index.to_ne_bytes() || name.is_some_and(|name| name == it.c_name())
             };
-            Some(interfaces(network).iter().find(is_meant).map(link).ok_or(Errno::ENODEV))
+            Some(
+                interfaces(network)
+                    .iter()
+                    .find(is_meant)
+                    .map(|it| link(network, it))
+                    .ok_or(Errno::ENODEV),
+            )
         }
         libc::RTM_GETROUTE if network.is_container => {
             let octets = find_attribute(body.get(ROUTE_BYTES..)?, libc::RTA_DST)?;
@@ -92,7 +100,8 @@ fn look_up(network: &Network, kind: u16, body: &[u8]) -> Option<nix::Result<Vec<
 }
 
 /// A `struct ifinfomsg` with its attributes.
-fn link(interface: &Interface) -> Vec<u8> {
+fn link(network: &Network, interface: &Interface) -> Vec<u8> {
+    let state = network.is_container.then(|| attribute(libc::IFLA_OPERSTATE, &[OPERATIONAL]));
     [
         &[libc::AF_UNSPEC as u8, 0][..],
         &interface.hardware_type.to_ne_bytes(),
@@ -102,6 +111,7 @@ fn link(interface: &Interface) -> Vec<u8> {
         &attribute(libc::IFLA_IFNAME, &interface.c_name()),
         &attribute(libc::IFLA_MTU, &interface.mtu.to_ne_bytes()),
         &attribute(libc::IFLA_ADDRESS, &interface.hardware_address),
+        &state.unwrap_or_default(),
     ]
     .concat()
 }
@@ -112,7 +122,7 @@ fn address(interface: &Interface) -> Vec<u8> {
     let scope = if is_loopback { libc::RT_SCOPE_HOST } else { libc::RT_SCOPE_UNIVERSE };
     let broadcast = interface.broadcast().map(|it| attribute(libc::IFA_BROADCAST, &it.octets()));
     [
-        &[libc::AF_INET as u8, interface.prefix_bits, 0, scope][..],
+        &[libc::AF_INET as u8, interface.prefix_bits, libc::IFA_F_PERMANENT as u8, scope][..],
         &interface.index.to_ne_bytes(),
         &attribute(libc::IFA_ADDRESS, &interface.address.octets()),
         &attribute(libc::IFA_LOCAL, &interface.address.octets()),

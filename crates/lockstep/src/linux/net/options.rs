@@ -33,6 +33,7 @@ const SYN_RETRIES: Key = (IPPROTO_TCP, libc::TCP_SYNCNT);
 const USER_TIMEOUT: Key = (IPPROTO_TCP, libc::TCP_USER_TIMEOUT);
 const DEFER_ACCEPT: Key = (IPPROTO_TCP, libc::TCP_DEFER_ACCEPT);
 const UNSENT_LIMIT: Key = (IPPROTO_TCP, libc::TCP_NOTSENT_LOWAT);
+const WINDOW_CLAMP: Key = (IPPROTO_TCP, libc::TCP_WINDOW_CLAMP);
 const ORPHAN_TIMEOUT: Key = (IPPROTO_TCP, libc::TCP_LINGER2);
 const MTU_DISCOVERY: Key = (IPPROTO_IP, libc::IP_MTU_DISCOVER);
 
@@ -171,6 +172,12 @@ impl Options {
     pub(super) fn window_bytes(&self) -> usize {
         let unsent = self.positive(UNSENT_LIMIT).map_or(usize::MAX, |it| it + IN_FLIGHT_BYTES);
         self.positive(SEND_BUFFER).unwrap_or(WINDOW_BYTES).min(unsent)
+    }
+
+    /// The size of a TCP socket's receive buffer, if the program has chosen one.
+    pub(super) fn stream_buffer_bytes(&self) -> Option<usize> {
+        let clamp = self.positive(WINDOW_CLAMP).map(|bytes| bytes.min(MAX_BUFFER_BYTES as usize));
+        self.positive(RECEIVE_BUFFER).into_iter().chain(clamp).min()
     }
 
     pub(super) fn keep_alive(&self) -> Option<KeepAlive> {

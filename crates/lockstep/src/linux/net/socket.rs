@@ -6,7 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use nix::errno::Errno;
 
 use super::address::Family;
-use super::options::{IPV6_ONLY, Options, RECEIVE_BUFFER};
+use super::options::{IPV6_ONLY, Options};
 pub(crate) use super::wire::Inode;
 use super::wire::{FAR_BUFFER_BYTES, Wire};
 use crate::net::{ConnectionId, KeepAlive, Tuning, WINDOW_BYTES};
@@ -50,7 +50,7 @@ pub(crate) enum State {
     /// pass over all connections.
     Udp,
     /// A socket that queries the network interfaces.
-    Netlink { replies: VecDeque<Vec<u8>> },
+    Netlink { port: u32, replies: VecDeque<Vec<u8>> },
 }
 
 impl Socket {
@@ -145,7 +145,7 @@ impl Connection {
     /// Applies the buffer sizes of its socket.
     pub(super) fn resize(&mut self, options: &Options) {
         self.window_bytes = options.window_bytes();
-        if let Some(bytes) = options.positive(RECEIVE_BUFFER) {
+        if let Some(bytes) = options.stream_buffer_bytes() {
             self.wire.resize(bytes);
             self.extension_bytes = bytes.saturating_sub(FAR_BUFFER_BYTES);
         }

@@ -3,7 +3,7 @@
 use nix::errno::Errno;
 use nix::libc::{self, IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, IPPROTO_UDP, SOL_SOCKET};
 
-use super::{is_netlink, refuse, simulated};
+use super::{refuse, simulated};
 use crate::linux::calls::buffers::{
     encode_address, encode_netlink_address, read_size, write_sized,
 };
@@ -11,8 +11,8 @@ use crate::linux::kernel::{Error, procfs};
 use crate::linux::loader::filter::Condition;
 use crate::linux::net::address::Family;
 use crate::linux::net::options::{self, Failure, IPV6_ONLY, Key, RECEIVE_BUFFER, SEND_BUFFER};
-use crate::linux::net::socket::{Inode, Socket};
-use crate::linux::net::{host_files, interfaces, netlink, udp};
+use crate::linux::net::socket::{Inode, Socket, State};
+use crate::linux::net::{host_files, interfaces, udp};
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::tree::Tree;
 
@@ -37,8 +37,8 @@ pub(crate) fn option_key(request: &Request) -> Key {
 }
 
 pub(crate) fn local_address(tree: &mut Tree, request: &Request, socket: Inode) -> Outcome {
-    let address = if is_netlink(tree, socket) {
-        encode_netlink_address(netlink::PORT)
+    let address = if let State::Netlink { port, .. } = tree.stack().socket(socket).state {
+        encode_netlink_address(port)
     } else {
         let stack = tree.stack();
         encode_address(stack.socket(socket).family.present(stack.local_address(socket)))

@@ -25,7 +25,7 @@ pub(crate) fn receive(
         control::note_missing(tree, socket, transfer);
     }
     match &mut tree.stack().socket_mut(socket).state {
-        State::Netlink { replies } => {
+        State::Netlink { replies, .. } => {
             let is_peek = transfer.flags & libc::MSG_PEEK != 0;
             let reply = if is_peek { replies.front().cloned() } else { replies.pop_front() };
             // The interfaces never change, so there are no notifications to wait for.

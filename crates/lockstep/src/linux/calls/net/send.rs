@@ -117,10 +117,11 @@ pub(crate) fn send_file(tree: &mut Tree, request: &mut Request, socket: Inode) -
 
 fn send_netlink_request(tree: &mut Tree, socket: Inode, transfer: &Transfer) -> Result<()> {
     let message = transfer.read(0, NETLINK_REQUEST_BYTES)?;
-    let Some(answer) = netlink::answer(&tree.stack().network, &message) else {
+    let State::Netlink { port, .. } = tree.stack().socket(socket).state else { return Ok(()) };
+    let Some(answer) = netlink::answer(&tree.stack().network, port, &message) else {
         let name = "send (a netlink request other than a query of links, addresses or routes)";
         return Err(refuse(tree, name, Errno::EOPNOTSUPP));
     };
-    tree.stack().socket_mut(socket).state = State::Netlink { replies: answer.into() };
+    tree.stack().socket_mut(socket).state = State::Netlink { port, replies: answer.into() };
     Ok(())
 }

@@ -5,13 +5,14 @@ use std::collections::VecDeque;
 use nix::errno::Errno;
 use nix::libc;
 
-use super::{is_netlink, refuse, simulated_argument};
+use super::{refuse, simulated_argument};
 use crate::linux::calls::buffers::{
     encode_address, read_address, read_family, read_udp_address, write_sized,
 };
 use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::poll::{WRITABLE, is_non_blocking};
 use crate::linux::net::address::Family;
+use crate::linux::net::netlink;
 use crate::linux::net::socket::{Inode, State};
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::tree::Tree;
@@ -29,7 +30,7 @@ fn initial_state(tree: &mut Tree, request: &Request) -> nix::Result<State> {
         (libc::AF_INET, libc::SOCK_STREAM, 0 | libc::IPPROTO_TCP) => Ok(State::Unconnected),
         (libc::AF_INET, libc::SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => Ok(State::Udp),
         (libc::AF_NETLINK, libc::SOCK_RAW | libc::SOCK_DGRAM, libc::NETLINK_ROUTE) => {
-            Ok(State::Netlink { replies: VecDeque::new() })
+            Ok(State::Netlink { port: netlink::DEFAULT_PORT, replies: VecDeque::new() })
         }
         (libc::AF_INET | libc::AF_NETLINK, ..) => Err(Errno::EPROTONOSUPPORT),
         _ => Err(Errno::EAFNOSUPPORT),
@@ -46,6 +47,13 @@ pub(crate) fn create_socket(tree: &mut Tree, request: &mut Request) -> Outcome {
         // Many programs probe for these, and fall back to IPv4 and TCP.
         Err(error @ Errno::EAFNOSUPPORT) if family == libc::AF_INET6 => return Err(error.into()),
         Err(error) if protocol == libc::IPPROTO_MPTCP => return Err(error.into()),
+        // A kernel may be built without these, so `su` and `ss` manage without them.
+        Err(error)
+            if family == libc::AF_NETLINK
+                && matches!(protocol, libc::NETLINK_AUDIT | libc::NETLINK_SOCK_DIAG) =>
+        {
+            return Err(error.into());
+        }
         Err(error) => {
             let kind = kind & !TYPE_FLAGS;
             let name = format!("socket (family {family}, type {kind}, protocol {protocol})");
@@ -68,7 +76,11 @@ pub(crate) fn created_socket(tree: &mut Tree, request: &Request, descriptor: i32
 }
 
 pub(crate) fn bind(tree: &mut Tree, request: &Request, socket: Inode) -> Outcome {
-    if !is_netlink(tree, socket) {
+    if let State::Netlink { port, .. } = &mut tree.stack().socket_mut(socket).state {
+        // `struct sockaddr_nl`. Its groups don't matter, because there are no notifications.
+        let requested = request.memory.u32(request.argument(1).wrapping_add(4))?;
+        *port = if requested == 0 { *port } else { requested };
+    } else {
         let family = tree.stack().socket(socket).family;
         let address =
             read_address(request.memory, request.argument(1), request.argument(2), family)?;

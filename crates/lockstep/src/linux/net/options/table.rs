@@ -99,7 +99,7 @@ pub(super) fn find((level, number): Key) -> Option<Row> {
 // The numbers are the same on x86-64 and arm64.
 const SOCKET: &[Row] = &[
     row("SO_DEBUG", 1, OFF, TUNES_KERNEL),
-    row("SO_REUSEADDR", 2, OFF, Exact),
+    row("SO_REUSEADDR", 2, OFF, Modeled),
     row("SO_TYPE", 3, Computed, Exact),
     row("SO_ERROR", 4, Computed, Exact),
     row("SO_DONTROUTE", 5, OFF, ONE_SUBNET),
@@ -113,7 +113,7 @@ const SOCKET: &[Row] = &[
     row("SO_LINGER", 13, Linger, Limited),
     row("SO_BSDCOMPAT", 14, any(0), NO_EFFECT),
     row("SO_REUSEPORT", 15, OFF, Modeled),
-    row("SO_PASSCRED", 16, OFF, NO_EFFECT),
+    row("SO_PASSCRED", 16, OFF, Ancillary),
     row("SO_PEERCRED", 17, Computed, Exact),
     row("SO_RCVLOWAT", 18, any(1), Unsupported),
     row("SO_SNDLOWAT", 19, Computed, Exact),
@@ -296,7 +296,7 @@ const TCP: &[Row] = &[
     row("TCP_SYNCNT", 7, Range(1, 127, 6), Modeled),
     row("TCP_LINGER2", 8, any(60), Limited),
     row("TCP_DEFER_ACCEPT", 9, Backoff, Modeled),
-    row("TCP_WINDOW_CLAMP", 10, any(0), TUNES_PACKETS),
+    row("TCP_WINDOW_CLAMP", 10, any(0), Modeled),
     row("TCP_INFO", 11, Computed, Limited),
     row("TCP_QUICKACK", 12, ON, TUNES_PACKETS),
     row("TCP_CONGESTION", 13, Name, TUNES_PACKETS),
