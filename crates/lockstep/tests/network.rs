@@ -2,6 +2,7 @@
 
 mod conformance;
 mod connections;
+mod container;
 mod isolation;
 
 use std::net::Ipv4Addr;

@@ -1,7 +1,7 @@
-//! `tcp.c` and `udp.c` observe the same behavior on the real kernel and on a simulated network.
+//! C programs observe the same behavior on the real kernel and on a simulated network.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::net::SocketAddrV4;
+use std::net::{Ipv6Addr, SocketAddrV4, UdpSocket};
 use std::path::PathBuf;
 use std::process::Command;
 use std::sync::LazyLock;
@@ -9,7 +9,8 @@ use std::sync::LazyLock;
 use glomers_lockstep::net::{ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent};
 use glomers_lockstep::{Output, Process, Program};
 
-use super::{OTHER, OWN, network};
+use super::{OTHER, OWN, container, network};
+use crate::requirements::skip;
 use crate::support::{SECOND_NS, compile, differences, enter_container, run, within_limit};
 
 const LATENCY_NS: u64 = 100_000;
@@ -165,6 +166,24 @@ fn datagrams_within_a_machine_behave_as_on_the_kernel() {
 #[test]
 fn datagrams_between_machines_behave_as_on_the_kernel_and_are_deterministic() {
     within_limit(|| UDP.check_between_machines());
+}
+
+#[test]
+fn options_behave_as_on_the_kernel() {
+    within_limit(|| Suite::new("socket_options").check_within_a_machine());
+}
+
+#[test]
+fn dual_stack_sockets_behave_as_on_the_kernel() {
+    if UdpSocket::bind((Ipv6Addr::LOCALHOST, 0)).is_err() {
+        return skip("the machine has no IPv6 on loopback");
+    }
+    within_limit(|| {
+        let suite = Suite::new("ipv6");
+        let simulated = run(&Program::new(&suite.file).network(container::network()));
+        suite.assert_conforms(&simulated.stdout);
+        assert_eq!(simulated.notices, []);
+    });
 }
 
 #[test]

@@ -1,4 +1,4 @@
-// What `tcp.c` and `udp.c` use to exercise sockets, and to print what they observe.
+// What the network programs use to exercise sockets, and to print what they observe.
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <errno.h>
