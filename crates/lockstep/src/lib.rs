@@ -115,11 +115,10 @@
 //!   an id, since the program's ids are not the kernel's. A [`Machine`] covers the common ones, but
 //!   not `/proc/self/maps`.
 //! - **Rare ways to write.** Polling with Linux AIO and moving data with `fallocate` are refused.
-//! - **Rare calls.** Opening a named pipe waits in real time. `io_uring` fails with `ENOSYS`. File
-//!   locks do not detect deadlocks. Stop signals are ignored, with a notice.
-//!   Set-user-id files grant no privileges. 32-bit code is rejected. The program can't use
-//!   `ptrace`, so the leak check that a sanitizer runs at exit fails; turn it off with
-//!   `LSAN_OPTIONS=detect_leaks=0`.
+//! - **Rare calls.** Opening a named pipe waits in real time. `io_uring` fails with `ENOSYS`. Most
+//!   namespaces and `chroot` are refused, with a notice. Set-user-id files grant no privileges.
+//!   32-bit code is rejected. The program can't use `ptrace`, so the leak check that a sanitizer
+//!   runs at exit fails; turn it off with `LSAN_OPTIONS=detect_leaks=0`.
 //!
 //! # Performance
 //!

@@ -7,7 +7,7 @@
 //! - `futex`, `polls`, `signals`, `processes`: waiting for a futex, a file, a signal or a child;
 //! - `reads`, `writes`: transfers that may block; `buffers`: their arguments;
 //! - `attempts`, `deadlocks`: locks and System V objects; `queues`: POSIX message queues;
-//! - `owners`, `messages`: the ids in `ioctl` requests and in control messages;
+//! - `owners`, `messages`: the ids in `ioctl` requests, and the ids and paths in messages;
 //! - `privileges`: capabilities, `chroot` and namespaces;
 //! - `sockets`: real sockets; `net`: those of a simulated network;
 //! - `paths`, `open`, `status`, `directories`, `old_listing`: the files of a private machine;

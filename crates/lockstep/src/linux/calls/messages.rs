@@ -1,32 +1,78 @@
-//! The process ids in the `SCM_CREDENTIALS` messages of Unix sockets.
+//! The paths and the process ids in the messages of Unix sockets.
+
+use std::os::fd::OwnedFd;
 
 use nix::libc::{self, SCM_CREDENTIALS, SOL_SOCKET};
 
+use super::paths;
 use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::memory::Memory;
+use crate::linux::kernel::poll::has_event;
 use crate::linux::kernel::{Result, sys};
+use crate::linux::models::machine::paths::Intent;
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
+use crate::linux::state::tasks::supervisor;
 use crate::linux::state::tree::Tree;
+use crate::outcome::Notice;
 
-/// The size of `struct msghdr` in words, and the indexes of its control data and their length.
+/// The size of `struct msghdr` in words, and the indexes of its fields.
 const HEADER_WORDS: usize = 7;
+const NAME: usize = 0;
+const NAME_LENGTH: usize = 1;
 const CONTROL: usize = 4;
 const CONTROL_LENGTH: usize = 5;
 /// The size of `struct cmsghdr`, which the id follows.
 const CONTROL_HEADER_BYTES: usize = 16;
 /// Credentials and the most descriptors that one message can have fit into this.
 const MAX_CONTROL_BYTES: u64 = 2048;
+/// A writable socket takes this much without blocking, unless its buffer has been made smaller.
+const CERTAIN_ROOM_BYTES: usize = 64 << 10;
 
-/// Gives the kernel its own id in the credentials that `sendmsg` sends.
-pub(super) fn translate_sent(tree: &Tree, request: &mut Request) -> Result<()> {
-    let mut header = request.memory.words(request.argument(1))?;
+/// Call it for each `setsockopt`.
+pub(super) fn note_option(tree: &mut Tree, request: &Request) {
+    tree.passes_credentials |= (request.int(1), request.int(2)) == (SOL_SOCKET, libc::SO_PASSCRED);
+}
+
+/// Whether the thread itself should send this many bytes, and can do so without blocking. What the
+/// supervisor sends for it has the supervisor's credentials.
+pub(super) fn needs_sender(tree: &Tree, request: &Request, socket: &OwnedFd, bytes: usize) -> bool {
+    tree.passes_credentials
+        && request.transferred == 0
+        && bytes <= CERTAIN_ROOM_BYTES
+        && has_event(socket, libc::POLLOUT)
+}
+
+/// Gives the kernel the real path and its own id in the message that `sendmsg` sends.
+pub(super) fn translate_sent(tree: &mut Tree, request: &mut Request) -> Result<()> {
+    let original = request.memory.words(request.argument(1))?;
+    let mut header = original;
+    if let Some(address) = real_address(tree, request, header)? {
+        (header[NAME], header[NAME_LENGTH]) = (request.borrow(&address)?, address.len() as u64);
+    }
     if header[CONTROL_LENGTH] <= MAX_CONTROL_BYTES
         && let Some(control) = with_id(request.memory, header, |id| tree.tasks.tid_of(id))?
     {
         header[CONTROL] = request.borrow(&control)?;
+    }
+    if header != original {
         request.replace_data(1, header.map(u64::to_ne_bytes).as_flattened())?;
     }
     Ok(())
+}
+
+/// The real address of a message's destination, if a private machine has moved it.
+fn real_address(
+    tree: &mut Tree,
+    request: &Request,
+    header: [u64; HEADER_WORDS],
+) -> Result<Option<Vec<u8>>> {
+    let family = (libc::AF_UNIX as u16).to_ne_bytes();
+    let length = if header[NAME] == 0 { 0 } else { header[NAME_LENGTH] as u32 as usize };
+    let address = request.memory.vec(header[NAME], length.min(size_of::<libc::sockaddr_un>()))?;
+    let name = address.strip_prefix(&family).unwrap_or_default();
+    let path = name.split(|&byte| byte == 0).next().unwrap_or_default();
+    let found = paths::resolve(tree, request, libc::AT_FDCWD, path, Intent::Read)?;
+    Ok(found.filter(|it| it.is_moved).map(|it| [&family[..], &it.real, &[0]].concat()))
 }
 
 /// Adds a last step to a `recvmsg` or `recvmmsg` that the kernel executes, if it gets credentials.
@@ -49,7 +95,15 @@ pub(super) fn received(tree: &mut Tree, request: &mut Request, _: &Finish) -> Ou
     for index in 0..count {
         let header =
             memory.words(request.argument(1) + index * size_of::<libc::mmsghdr>() as u64)?;
-        if let Some(control) = with_id(memory, header, |tid| tree.tasks.id_of(tid.into()) as i32)? {
+        let translate = |tid: i32| {
+            if tid == supervisor() {
+                let how = "it received a message on a Unix socket with the credentials of the \
+                           supervisor instead of those of the sender";
+                tree.notice(Notice::WrongResult { how: how.to_owned() });
+            }
+            tree.tasks.id_of(tid.into()) as i32
+        };
+        if let Some(control) = with_id(memory, header, translate)? {
             memory.write(header[CONTROL], &control)?;
         }
     }

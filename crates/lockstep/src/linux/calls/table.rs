@@ -1,6 +1,7 @@
 //! The one table of system calls. Every call of x86-64 and arm64 has a row, which says how it
 //! compares with Linux, when it is trapped, and by which handler. Calls are listed by name, and a
-//! processor that lacks one ignores its row. A newer call fails with `ENOSYS`, as on an older kernel.
+//! processor that lacks one ignores its row. A newer call fails with `ENOSYS`, as on an older
+//! kernel.
 //!
 //! `row` defines the rows, and each other module has those of one topic.
 

@@ -58,7 +58,8 @@ fn write_in_parts(
     // Only the program can send its own descriptors, or resolve its own paths.
     let needs_kernel =
         transfer.has_control_data || transfer.name != 0 || transfer.flags & libc::MSG_OOB != 0;
-    if needs_kernel || !may_block || transfer.length == 0 {
+    let needs_sender = !is_pipe && messages::needs_sender(tree, request, &file, transfer.length);
+    if needs_kernel || needs_sender || !may_block || transfer.length == 0 {
         if needs_kernel && may_block && !has_event(&file, WRITABLE) {
             return wait_for_room(tree, request, &file, 0);
         }
@@ -71,7 +72,7 @@ fn write_in_parts(
         if layout == Layout::Addressed && transfer.name != 0 {
             socket_calls::address_datagram(tree, request)?;
         }
-        if transfer.has_control_data {
+        if layout == Layout::Message && needs_kernel {
             messages::translate_sent(tree, request)?;
         }
         return Ok(Action::Execute);

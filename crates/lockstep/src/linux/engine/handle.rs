@@ -66,6 +66,7 @@ impl Tree {
             machine,
             net,
             socket_timeouts: Default::default(),
+            passes_credentials: false,
             pipes: Default::default(),
             streams: Streams::new(stdin, stdout, stderr, program.output_limit)?,
             rng: Rng::new(seed, Stream::Program),

@@ -60,6 +60,8 @@ pub(crate) struct Tree {
     pub(crate) net: Option<Stack>,
     /// The timeouts of sockets by inode and option, as they were before the kernel rounded them.
     pub(crate) socket_timeouts: BTreeMap<(u64, i32), u64>,
+    /// Whether it has asked for the credentials of the senders on any socket.
+    pub(crate) passes_credentials: bool,
     pub(crate) streams: Streams,
     pub(crate) pipes: Pipes,
     /// The program's own random numbers.

@@ -23,7 +23,7 @@ const CAPABILITIES: Class =
     Modeled("As in a container, root lacks the capabilities that can change the machine.");
 const OPTIONS: Class = Modeled(
     "The supervisor stores `PR_SET_DUMPABLE`, so that it keeps its access. `PR_SET_NO_NEW_PRIVS` \
-     is set from the start.",
+     is set from the start. `PR_SET_PTRACER` fails for a process id, as it does without Yama.",
 );
 
 #[rustfmt::skip]

@@ -19,7 +19,10 @@ pub(super) const ROWS: &[Row] = &[
     row("bind", SIMULATED, sockets::bind).then(sockets::bound),
     row("connect", SIMULATED, sockets::connect).then(sockets::connected),
     row("accept accept4", SIMULATED, sockets::accept).then(net::setup::accepted),
-    row("setsockopt", OPTIONS, sockets::set_option),
+    row("setsockopt", OPTIONS, |t, r| {
+        messages::note_option(t, r);
+        sockets::set_option(t, r)
+    }),
     row("getsockopt", OPTIONS, sockets::get_option).then(sockets::got_credentials),
     row("getsockname", SIMULATED, |t, r| sockets::name(t, r, net::queries::local_address))
         .then(sockets::named),
