@@ -15,6 +15,7 @@ mod disks;
 mod go_event_loop;
 mod host;
 mod leaks;
+mod limits;
 #[cfg(test)]
 mod machines;
 mod network;

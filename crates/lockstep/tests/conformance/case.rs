@@ -10,11 +10,12 @@ use std::time::Duration;
 use std::{fmt, thread};
 
 use glomers_lockstep::net::Network;
-use glomers_lockstep::{Machine, Program};
+use glomers_lockstep::{Machine, Notice, Program};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use tempfile::TempDir;
 
+use super::differences::Report;
 use crate::requirements::skip;
 use crate::support::{Run, SECOND_NS, differences, named_like_the_test, try_run_until};
 
@@ -35,6 +36,8 @@ const VISIBLE_PARENT: &str = "/glomers-nodes";
 pub(super) struct Case {
     pub(super) program: &'static Path,
     pub(super) arguments: Vec<String>,
+    /// How a run reports that it differs from the kernel's, if it is known to.
+    pub(super) difference: Option<Report>,
     /// Whether to print the output of each run.
     pub(super) prints_output: bool,
 }
@@ -101,10 +104,38 @@ impl Case {
         if !status.success() || expected.is_empty() || expected.contains("FAILED") {
             return Err(format!("on the kernel ({status}), so the case is wrong:\n{expected}"));
         }
-        trials.into_iter().try_for_each(|trial| {
-            self.check_trial(&scratch, trial, &expected)
-                .map_err(|failure| format!("{}, with seed {}: {failure}", trial.setup, trial.seed))
-        })
+        let mut differs = false;
+        for trial in trials {
+            let checked = match self.difference {
+                Some(report) => self
+                    .check_difference(&scratch, trial, &expected, report)
+                    .map(|it| differs |= it),
+                None => self.check_trial(&scratch, trial, &expected),
+            };
+            checked.map_err(|it| format!("{}, with seed {}: {it}", trial.setup, trial.seed))?;
+        }
+        if self.difference.is_some() && !differs {
+            return Err("because it is no longer a difference\n".to_owned());
+        }
+        Ok(())
+    }
+
+    /// Returns whether the trial differs from the kernel's run. Fails if it does so silently.
+    fn check_difference(
+        &self,
+        scratch: &Scratch,
+        trial: Trial,
+        expected: &str,
+        report: Report,
+    ) -> Result<bool, String> {
+        let program = self.supervised(scratch, trial.setup).seed(trial.seed);
+        let run = try_run_until(&program, &[], VIRTUAL_LIMIT_NS);
+        let differs =
+            !run.as_ref().is_ok_and(|it| it.stdout == expected && problem_of(it).is_none());
+        if differs && !report.is_in(run.as_ref().map(|run| &run.notices[..])) {
+            return Err(format!("it differs without the report {report:?}\n{run:?}\n"));
+        }
+        Ok(differs)
     }
 
     /// Returns the exit status and standard output. A run that hangs is killed.
@@ -148,6 +179,12 @@ impl Case {
         }
         if !wrong_lines.is_empty() {
             return Err(format!("its output differs\n{wrong_lines}"));
+        }
+        // Such a limit would excuse the program's own bugs.
+        let is_limit =
+            |it: &&Notice| matches!(it, Notice::Differs { .. } | Notice::WrongResult { .. });
+        if let Some(limit) = first.notices.iter().find(is_limit) {
+            return Err(format!("it does not differ, but it reports that {limit}\n"));
         }
         if !is_repeated {
             return Ok(());

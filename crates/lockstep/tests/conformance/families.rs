@@ -13,7 +13,7 @@ use std::path::Path;
 use std::process::Command;
 
 use super::case::{Case, Setup, Trial};
-use super::differences::is_known_to_differ;
+use super::differences::report_of;
 use super::environment::Environment;
 
 macro_rules! families {
@@ -40,6 +40,7 @@ families! {
     transfers, ownership, ipc,
     file_times, listings, paths,
     aio, durable_writes,
+    privileges, processors,
 }
 
 fn check_family(program: &'static Path, environment: Environment) {
@@ -53,14 +54,11 @@ fn check_family(program: &'static Path, environment: Environment) {
         if only.as_ref().is_some_and(|only| !name.contains(only)) {
             continue;
         }
-        let case =
-            Case { program, arguments: vec![name.to_owned()], prints_output: only.is_some() };
+        let (arguments, difference) = (vec![name.to_owned()], report_of(name, environment));
+        let case = Case { program, arguments, difference, prints_output: only.is_some() };
         let suits = |trial: &Trial| trial.setup.has_machine || needs != "machine";
-        let result = case.check(trials(environment).filter(suits).collect());
-        match (result, is_known_to_differ(name, environment)) {
-            (Err(failure), false) => failures.push(format!("case {name} fails {failure}")),
-            (Ok(()), true) => failures.push(format!("case {name} is no longer a difference")),
-            _ => {}
+        if let Err(failure) = case.check(trials(environment).filter(suits).collect()) {
+            failures.push(format!("case {name} fails {failure}"));
         }
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));

@@ -25,7 +25,7 @@ fn check_sequences(program: &'static Path, _: Environment) {
     let first = number(FIRST_CASE).unwrap_or(0);
     for seed in first..first + number(CASES).unwrap_or(DEFAULT_CASES) {
         let arguments = vec!["run".to_owned(), seed.to_string()];
-        let case = Case { program, arguments, prints_output: false };
+        let case = Case { program, arguments, difference: None, prints_output: false };
         let setup = Setup::ALL[seed as usize % Setup::ALL.len()];
         if let Err(failure) = case.check(vec![Trial { setup, seed, is_repeated: true }]) {
             panic!(

@@ -69,3 +69,14 @@ CASE(a_written_file_keeps_its_lock) {
     MUST(fsync(file));
     SHOW_END(IN_CHILD(SHOW(fcntl(file, F_SETLK, &lock))));
 }
+
+CASE(syncs_check_their_arguments) {
+    int file = open_file("file"), path = MUST(open("file", O_PATH));
+    SHOW(syncfs(-1));
+    SHOW(syncfs(path));
+    SHOW(fsync(path));
+    SHOW(sync_file_range(file, 0, 0, SYNC_FILE_RANGE_WRITE));
+    SHOW(sync_file_range(file, 0, 0, 8));
+    SHOW(sync_file_range(file, -1, 0, 0));
+    SHOW(sync_file_range(file, INT64_MAX, 1, 0));
+}

@@ -181,3 +181,18 @@ MACHINE_CASE(temporary_files) {
         MUST(unlink(path));
     }
 }
+
+#ifdef SYS_getdents
+// A record has the file's inode number, and its type in the last byte.
+CASE(the_old_form_of_a_listing) {
+    struct stat status;
+    MUST(fstat(open_file("file"), &status));
+    _Alignas(long) char records[256];
+    long length = SHOW(syscall(SYS_getdents, MUST(open(".", O_RDONLY)), records, sizeof records));
+    for (char *record = records, *end; record < records + length; record = end) {
+        end = record + *(short *)(record + 16);
+        if (strcmp(record + 18, "file") != 0) continue;
+        SHOW(*(ino_t *)record == status.st_ino ? end[-1] : -1);
+    }
+}
+#endif

@@ -280,3 +280,7 @@ CASE(an_exiting_thread_clears_its_address) {
     SHOW(futex(&first, FUTEX_WAIT, 1, NULL, NULL, 0));
     SHOW(first);
 }
+
+CASE(a_waiter_is_requeued_to_an_inheriting_mutex) {
+    SHOW(requeue(FUTEX_CMP_REQUEUE_PI_PRIVATE, &first, 1, 1, &second, 0));
+}

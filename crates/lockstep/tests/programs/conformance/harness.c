@@ -203,11 +203,15 @@ void set_nonblocking(int descriptor, bool is_nonblocking) {
     MUST(fcntl(descriptor, F_SETFL, flags | (is_nonblocking ? O_NONBLOCK : 0)));
 }
 
-int events_of(int descriptor) {
-    struct pollfd entry = {descriptor, POLLIN | POLLOUT | POLLRDHUP, 0};
+static int poll_for(int descriptor, short events) {
+    struct pollfd entry = {descriptor, events, 0};
     MUST(poll(&entry, 1, 0));
     return entry.revents;
 }
+
+int events_of(int descriptor) { return poll_for(descriptor, POLLIN | POLLOUT | POLLRDHUP); }
+
+int input_of(int descriptor) { return poll_for(descriptor, POLLIN | POLLRDHUP); }
 
 int watch(int descriptor, uint32_t events) {
     int epoll = MUST(epoll_create1(0));

@@ -158,5 +158,7 @@ void drain(int descriptor);
 void set_nonblocking(int descriptor, bool is_nonblocking);
 // The result of polling for reading and writing, without waiting.
 int events_of(int descriptor);
+// The same for reading only.
+int input_of(int descriptor);
 // An epoll descriptor that watches one descriptor.
 int watch(int descriptor, uint32_t events);

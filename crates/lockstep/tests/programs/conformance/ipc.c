@@ -239,8 +239,9 @@ CASE(a_posix_queue_sends_a_signal) {
     mqd_t queue = open_queue();
     block(SIGUSR1);
     MUST(mq_notify(queue, &(struct sigevent){.sigev_signo = SIGUSR1}));
-    pid_t child = IN_CHILD(nap(), mq_send(queue, "a", 1, 0));
+    pid_t child = IN_CHILD(nap(), mq_send(queue, "a", 1, 0), wait_forever());
     siginfo_t info = accept_signal(SIGUSR1);
     CHECK(info.si_code == SI_MESGQ && info.si_pid == child);
+    kill(child, SIGKILL);
     reap(child);
 }

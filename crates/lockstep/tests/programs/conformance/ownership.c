@@ -112,6 +112,23 @@ CASE(one_of_two_processes_detects_a_deadlock) {
     SHOW(detections + WEXITSTATUS(reap(child)));
 }
 
+// The child's wait is over when the parent asks for the child's lock, so there is no cycle.
+CASE(a_released_lock_is_no_deadlock) {
+    int file = open_file("file");
+    Channel ready = new_pipe();
+    MUST(lock(file, F_SETLK, F_WRLCK, 0, 1));
+    pid_t child = IN_CHILD({
+        MUST(lock(file, F_SETLK, F_WRLCK, 1, 1));
+        put(ready.writer);
+        MUST(lock(file, F_SETLKW, F_WRLCK, 0, 1));
+    });
+    take(ready.reader);
+    nap();
+    MUST(lock(file, F_SETLK, F_UNLCK, 0, 1));
+    SHOW(lock(file, F_SETLKW, F_WRLCK, 1, 1));
+    SHOW_END(child);
+}
+
 CASE(record_lock_errors) {
     int file = open_file("file");
     SHOW(lock(file, F_SETLKW, 99, 0, 0));
@@ -151,21 +168,51 @@ CASE(the_peer_of_a_connection) {
     reap(child);
 }
 
-CASE(a_message_has_its_senders_credentials) {
-    Channel channel = new_socket_pair(SOCK_DGRAM);
+static void check_credentials(int type, size_t length) {
+    Channel channel = new_socket_pair(type);
     MUST(setsockopt(channel.reader, SOL_SOCKET, SO_PASSCRED, &(int){1}, sizeof(int)));
-    pid_t child = IN_CHILD(put(channel.writer), wait_forever());
+    pid_t child = IN_CHILD(write(channel.writer, calloc(length, 1), length), wait_forever());
     union {
         struct cmsghdr header;
         char bytes[CMSG_SPACE(sizeof(struct ucred))];
     } control;
-    struct msghdr message = {.msg_control = &control, .msg_controllen = sizeof control};
+    struct msghdr message = {NULL, 0, &(struct iovec){&(char){0}, 1}, 1, &control, sizeof control};
     MUST(recvmsg(channel.reader, &message, 0));
     struct ucred sender;
     memcpy(&sender, CMSG_DATA(&control.header), sizeof sender);
     CHECK(control.header.cmsg_type == SCM_CREDENTIALS && sender.pid == child);
     kill(child, SIGKILL);
     reap(child);
+}
+
+CASE(a_message_has_its_senders_credentials) { check_credentials(SOCK_DGRAM, 1); }
+CASE(a_large_write_has_its_senders_credentials) { check_credentials(SOCK_STREAM, 1 << 19); }
+
+CASE(a_sender_states_its_credentials) {
+    Channel channel = new_socket_pair(SOCK_DGRAM);
+    MUST(setsockopt(channel.reader, SOL_SOCKET, SO_PASSCRED, &(int){1}, sizeof(int)));
+    struct {
+        struct cmsghdr header;
+        struct ucred sender;
+    } control = {{CMSG_LEN(sizeof(struct ucred)), SOL_SOCKET, SCM_CREDENTIALS},
+                 {getpid(), getuid(), getgid()}};
+    struct mmsghdr message = {{.msg_control = &control, .msg_controllen = sizeof control}};
+    SHOW(sendmsg(channel.writer, &message.msg_hdr, 0));
+    CHECK(control.sender.pid == getpid());
+    control.sender.pid = 0;
+    SHOW(recvmmsg(channel.reader, &message, 1, MSG_DONTWAIT, NULL));
+    CHECK(control.sender.pid == getpid());
+}
+
+CASE(a_message_is_sent_to_a_path) {
+    struct sockaddr_un address = {AF_UNIX};
+    snprintf(address.sun_path, sizeof address.sun_path, "/tmp/%s", unique_name());
+    int receiver = MUST(socket(AF_UNIX, SOCK_DGRAM, 0));
+    MUST(bind(receiver, (void *)&address, sizeof address));
+    struct msghdr message = {&address, sizeof address, &(struct iovec){"x", 1}, 1};
+    SHOW(sendmsg(MUST(socket(AF_UNIX, SOCK_DGRAM, 0)), &message, 0));
+    SHOW(input_of(receiver));
+    MUST(unlink(address.sun_path));
 }
 
 CASE(the_owner_of_a_descriptor) {
@@ -205,5 +252,14 @@ CASE(input_signals_the_owner) {
     child = IN_CHILD(nap(), put(channel.writer));
     siginfo_t info = accept_signal(SIGRTMIN);
     CHECK(info.si_code == POLL_IN && info.si_fd == channel.reader);
+    reap(child);
+}
+
+CASE(a_directory_signals_its_watcher) {
+    block(SIGIO);
+    MUST(fcntl(MUST(open(".", O_RDONLY)), F_NOTIFY, DN_CREATE));
+    pid_t child = IN_CHILD(nap(), open_file("file"), wait_forever());
+    SHOW(accept_signal(SIGIO).si_signo);
+    kill(child, SIGKILL);
     reap(child);
 }

@@ -12,12 +12,9 @@ static int set(int timer, int flags, int64_t value, int64_t interval) {
     return timerfd_settime(timer, flags, &setting, NULL);
 }
 
-static int input_of(int timer) { return events_of(timer) & ~POLLOUT; }
+CASE(a_timer_is_never_writable) { SHOW(events_of(create())); }
 
-CASE(a_timer_is_never_writable) {
-    SHOW(events_of(create()));
-    SHOW(write(create(), &(uint64_t){1}, 8));
-}
+CASE(a_timer_rejects_a_write) { SHOW(write(create(), &(uint64_t){1}, 8)); }
 
 static int create_armed(int64_t value) {
     int timer = create();

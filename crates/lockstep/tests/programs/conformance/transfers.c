@@ -83,6 +83,25 @@ CASE(sendfile_to_a_socket) { check_transfer(new_socket_pair(SOCK_STREAM), by_sen
 CASE(splice_from_a_file) { check_transfer(new_pipe(), by_splice); }
 CASE(vmsplice) { check_transfer(new_pipe(), by_vmsplice); }
 
+CASE(vmsplice_waits_for_data) {
+    Channel channel = new_pipe();
+    pid_t child = IN_CHILD(nap(), put(channel.writer));
+    SHOW(vmsplice(channel.reader, &(struct iovec){received, 9}, 1, 0));
+    SHOW(vmsplice(channel.reader, &(struct iovec){received, 9}, 1, SPLICE_F_NONBLOCK));
+    reap(child);
+}
+
+CASE(preadv2_without_an_offset_waits) {
+    Channel channel = new_socket_pair(SOCK_STREAM);
+    struct iovec part = {received, 9};
+    SHOW(preadv2(channel.reader, &part, 1, -1, RWF_NOWAIT));
+    pid_t child = IN_CHILD(nap(), put(channel.writer));
+    SHOW(preadv2(channel.reader, &part, 1, -1, 0));
+    reap(child);
+    SHOW(preadv(MUST(open("/dev/urandom", O_RDONLY)), &part, 1, 0));
+    RECORD(*(int *)received);
+}
+
 PROGRAM(print_the_pattern) { exit(by_write(argument) != LARGE); }
 
 static void check_standard_stream(Channel channel, int stream) {

@@ -74,7 +74,7 @@ STEP(write_without_waiting, 8) {
 STEP(read, 8) {
     Slot *slot = choose(POLLABLE);
     if (!slot) return;
-    bool is_ready = events_of(slot->descriptor) & (POLLIN | POLLHUP);
+    bool is_ready = input_of(slot->descriptor) & (POLLIN | POLLHUP);
     set_nonblocking(slot->descriptor, !is_ready);
     long size = SHOW(read(slot->descriptor, bytes, ONE_OF(1, 8, 5000, 70000)));
     SHOW(checksum(size));
@@ -165,7 +165,7 @@ static void post(void) { MUST(eventfd_write(target, 1)); }
 
 STEP(await_an_event, 3) {
     Slot *slot = choose(1u << EVENTFD);
-    if (!slot || events_of(slot->descriptor) & POLLIN) return;
+    if (!slot || input_of(slot->descriptor) & POLLIN) return;
     target = slot->descriptor;
     start_helper(post, true);
     long result = below(2) ? await_events(target, POLLIN, HOUR) : read(target, bytes, 8);
