@@ -7,9 +7,9 @@
 //! - `futex`, `polls`, `signals`, `processes`: waiting for a futex, a file, a signal or a child;
 //! - `reads`, `writes`: transfers that may block; `buffers`: their arguments;
 //! - `attempts`, `deadlocks`: locks and System V objects; `queues`: POSIX message queues;
-//! - `owners`, `messages`: the ids in `ioctl` requests and in control messages;
+//! - `owners`, `messages`: the ids in `ioctl` requests, and the ids and paths in messages;
 //! - `privileges`: capabilities, `chroot` and namespaces;
-//! - `sockets`: real sockets; `net`: those of a simulated network;
+//! - `sockets`: real sockets; `unix_names`: their names; `net`: those of a simulated network;
 //! - `paths`, `open`, `exec`, `status`, `directories`, `old_listing`: the files of a private
 //!   machine; `lookup`: finds the one that a call names;
 //! - `files`, `mappings`, `aio`: ways to write a file; `edits`: announces each write to the models;
@@ -46,4 +46,5 @@ mod status;
 mod syncs;
 pub(super) mod table;
 mod timers;
+mod unix_names;
 mod writes;

@@ -200,7 +200,7 @@ fn record_copy(tree: &mut Tree, copy: &Copy, intent: Intent) {
              real machine's version",
             shown(&copy.visible)
         );
-        tree.notice(Notice::Differs { how });
+        tree.notice(Notice::WrongResult { how });
     }
 }
 

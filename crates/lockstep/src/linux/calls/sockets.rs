@@ -9,9 +9,9 @@ use nix::sys::stat::fstat;
 
 use super::buffers::{read_size, write_sized};
 use super::net::{self, queries, setup, simulated_argument};
-use super::{lookup, paths, reads};
+use super::{paths, reads, unix_names};
 use crate::linux::kernel::{Result, optional, sockets, sys};
-use crate::linux::models::machine::paths::{Intent, Resolved, as_path, shown};
+use crate::linux::models::machine::paths::{Intent, Resolved, as_path};
 use crate::linux::net::socket::Inode;
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::tree::Tree;
@@ -25,8 +25,6 @@ const NODELAY_AS_SET: i32 = libc::TCP_THIN_LINEAR_TIMEOUTS;
 const WHOLE_TICKS_NS: u64 = 20_000_000;
 /// The C library would ask this daemon to resolve names, and get the real machine's answers.
 const NAME_CACHE_SOCKET: &[u8] = b"/var/run/nscd/socket";
-const MAX_ADDRESS_BYTES: usize = size_of::<libc::sockaddr_un>();
-const UNIX_FAMILY: [u8; 2] = (libc::AF_UNIX as u16).to_ne_bytes();
 
 pub(super) fn socket(tree: &mut Tree, request: &mut Request) -> Outcome {
     if tree.net.is_some() {
@@ -50,16 +48,9 @@ pub(super) fn created(tree: &mut Tree, request: &mut Request, _: &Finish) -> Out
     request.as_executed()
 }
 
-/// The name in a Unix socket's address, whose length is in the next argument. An abstract name
-/// begins with a zero byte.
+/// The name in a Unix socket's address, whose length is in the next argument.
 fn unix_name(request: &Request, argument: usize) -> Result<Option<Vec<u8>>> {
-    let length = (request.argument(argument + 1) as u32 as usize).min(MAX_ADDRESS_BYTES);
-    let address =
-        optional(request.memory.vec(request.argument(argument), length))?.unwrap_or_default();
-    Ok(address.strip_prefix(&UNIX_FAMILY).map(|name| match name.iter().position(|&it| it == 0) {
-        Some(end @ 1..) => name[..end].to_vec(),
-        _ => name.to_vec(),
-    }))
+    unix_names::read(request, request.argument(argument), request.argument(argument + 1))
 }
 
 /// Gives the kernel the real name of a Unix socket. Returns its file, unless the name is abstract.
@@ -70,31 +61,11 @@ fn locate(
     name: &[u8],
     intent: Intent,
 ) -> Result<Option<Resolved>> {
-    let (found, real) = if let Some(name) = name.strip_prefix(&[0]) {
-        let prefix = tree.machine.as_ref().and_then(|machine| machine.socket_prefix);
-        (None, prefix.map(|prefix| [&[0][..], &prefix, name].concat()))
-    } else {
-        let found = lookup::resolve(tree, request, libc::AT_FDCWD, name, intent.into())?;
-        let real = found.as_ref().filter(|it| it.is_moved).map(|it| [&it.real[..], &[0]].concat());
-        (found, real)
-    };
-    let Some(address) = real.map(|real| [&UNIX_FAMILY[..], &real].concat()) else {
-        return Ok(found);
-    };
-    if address.len() > MAX_ADDRESS_BYTES {
-        if intent == Intent::Create {
-            let how = format!(
-                "it could not bind a Unix socket to {}, because the real name would exceed 108 \
-                 bytes; use a shorter name, or a shorter TMPDIR",
-                shown(name)
-            );
-            tree.notice(Notice::Differs { how });
-            return Err(Errno::ENAMETOOLONG.into());
-        }
-        return Err(if found.is_some() { Errno::ENOENT } else { Errno::ECONNREFUSED }.into());
+    let (found, address) = unix_names::translate(tree, request, name, intent)?;
+    if let Some(address) = address {
+        request.replace_data(argument, &address)?;
+        request.replace_argument(argument + 1, address.len() as u64);
     }
-    request.replace_data(argument, &address)?;
-    request.replace_argument(argument + 1, address.len() as u64);
     Ok(found)
 }
 
@@ -234,20 +205,11 @@ pub(super) fn name(
 pub(super) fn named(tree: &mut Tree, request: &mut Request, size: &Finish) -> Outcome {
     let (memory, buffer, length) = (request.memory, request.argument(1), request.argument(2));
     if request.result() == 0 && read_size(memory, length)? as u64 <= size.number {
-        let (address, machine) =
-            (memory.vec(buffer, read_size(memory, length)?)?, tree.private_machine());
-        let visible = match address.strip_prefix(&UNIX_FAMILY) {
-            Some([0, name @ ..]) => {
-                let own = machine.socket_prefix.and_then(|prefix| name.strip_prefix(&prefix));
-                own.map(|name| [&[0], name].concat())
-            }
-            Some([path @ .., 0]) => machine.paths.visible(path).map(|it| [it, vec![0]].concat()),
-            _ => None,
-        };
-        if let Some(visible) = visible {
+        let address = memory.vec(buffer, read_size(memory, length)?)?;
+        if let Some(visible) = unix_names::visible(tree.private_machine(), &address) {
             memory.write(buffer, &vec![0; address.len()])?;
             memory.write_i32(length, size.number as i32)?;
-            write_sized(memory, buffer, length, &[&UNIX_FAMILY[..], &visible].concat())?;
+            write_sized(memory, buffer, length, &visible)?;
         }
     }
     request.as_executed()

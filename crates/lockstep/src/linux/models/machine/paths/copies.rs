@@ -181,7 +181,7 @@ impl Copier {
                 "it changed its copy of {}, which did not affect that file's other hard links",
                 shown(&entry.visible)
             );
-            self.notices.push(Notice::Differs { how });
+            self.notices.push(Notice::WrongResult { how });
         }
     }
 }
