@@ -27,6 +27,7 @@ mod protocol_page;
 mod released;
 mod run_page;
 mod support;
+mod system_folders;
 mod terminal;
 mod tidy;
 mod timeline;

@@ -12,6 +12,7 @@ mod containers;
 mod counter_trap;
 mod death;
 mod disks;
+mod folders;
 mod go_event_loop;
 mod host;
 mod leaks;

@@ -9,6 +9,7 @@ use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 use std::{fmt, thread};
 
+use glomers_lockstep::internal::folders::{Folders, SystemFolders};
 use glomers_lockstep::net::Network;
 use glomers_lockstep::{Machine, Notice, Program};
 use nix::sys::signal::{Signal, killpg};
@@ -209,8 +210,10 @@ impl Case {
             .budget(BUDGET);
         if setup.has_machine {
             let parent = scratch.root.join("nodes");
+            let system = setup.has_network.then(SystemFolders::default);
+            let machine = Machine::new(parent.join("n0.machine")).alias(parent, VISIBLE_PARENT);
             program = program
-                .machine(Machine::new(parent.join("n0.machine")).alias(parent, VISIBLE_PARENT))
+                .machine(machine.folders(Folders { system, ..Folders::default() }))
                 .sync_latency(Duration::from_micros(100)..=Duration::from_millis(10))
                 .polls_after_timeout(4);
         }

@@ -101,7 +101,7 @@ impl ClusterFile {
         self.parse().is_ok_and(|definition| definition.roles.iter().all(is_spared))
     }
 
-    /// The nodes, if the file is valid and names them, as version 2 does.
+    /// The nodes, if the file is valid and has roles.
     pub fn nodes(&self) -> Option<Vec<NodeId>> {
         self.parse().ok()?.nodes
     }

@@ -1,5 +1,5 @@
 //! What a cluster file says about each host. All versions of the format have this model:
-//! a file of version 1 has a single role, whose hosts are the nodes of the plan.
+//! a file without roles has a single role, whose hosts are the nodes of the plan.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

@@ -25,8 +25,8 @@ use crate::plan::span::Span;
 
 /// The latest version of the format.
 const VERSION: i64 = 3;
-/// The keys that a file of version 1 can't have.
-const SINCE_VERSION_2: [&str; 9] =
+/// The keys that a file without roles can't have.
+const NEED_ROLES: [&str; 9] =
     ["host", "test", "count", "needs", "restart", "setup", "faults", "hosts", "bootstrap"];
 /// How long a `setup` command or an execution of the test may take, in virtual time.
 const TASK_TIMEOUT: Duration = Duration::from_secs(300);
@@ -34,14 +34,15 @@ const TASK_TIMEOUT: Duration = Duration::from_secs(300);
 pub(super) fn definition(text: &str) -> Result<Definition, Mistake> {
     let document = DeTable::parse(text)
         .map_err(|error| Mistake::new(text, error.span().unwrap_or_default(), error.message()))?;
-    Reader { text, version: VERSION, roles: Vec::new(), nodes: Vec::new() }
+    Reader { text, has_roles: true, roles: Vec::new(), nodes: Vec::new() }
         .definition(document.get_ref())
 }
 
 struct Reader<'a> {
     text: &'a str,
-    version: i64,
-    /// Empty in version 1, as is `nodes`.
+    /// Whether it has tables `[host.NAME]`. Otherwise its tables `[server.NAME]` are for all nodes.
+    has_roles: bool,
+    /// Empty without roles, as is `nodes`.
     roles: Vec<NamedRole>,
     nodes: Vec<NodeId>,
 }
@@ -49,21 +50,20 @@ struct Reader<'a> {
 impl Reader<'_> {
     fn definition(mut self, document: &DeTable<'_>) -> Result<Definition, Mistake> {
         // First, because a later version may have keys that this one would call mistakes.
-        self.version = self.version(document)?;
-        let hosts = if self.version == 1 { "server" } else { "host" };
+        let version = self.version(document)?;
+        let has = |key| document.get(key).is_some();
+        self.has_roles = version == 2 || version > 2 && (has("host") || !has("server"));
+        let hosts = if self.has_roles { "host" } else { "server" };
         self.check_keys(document, "a cluster file", &["version", "date", hosts, "client", "test"])?;
         let date = document.get("date").map(|value| self.date(value)).transpose()?;
         let tables = document.get(hosts).map(|value| self.table(value)).transpose()?;
         let tables = tables.filter(|tables| !tables.is_empty());
         let tables = tables.ok_or_else(|| self.missing(&format!("[{hosts}.NAME]")))?;
-        let mut roles = match self.version {
-            1 => vec![self.only_role(tables)?],
-            _ => self.roles(tables)?,
-        };
+        let mut roles =
+            if self.has_roles { self.roles(tables)? } else { vec![self.only_role(tables)?] };
         let driver = self.driver(document, &mut roles)?;
-        let machine =
-            if self.version < 3 { MachineModel::Private } else { MachineModel::Container };
-        let nodes = (self.version > 1).then_some(self.nodes);
+        let machine = if version < 3 { MachineModel::Private } else { MachineModel::Container };
+        let nodes = self.has_roles.then_some(self.nodes);
         Ok(Definition { date, machine, nodes, roles, driver })
     }
 
@@ -208,12 +208,12 @@ impl Reader<'_> {
     fn check_keys(&self, table: &DeTable<'_>, what: &str, known: &[&str]) -> Result<(), Mistake> {
         for (key, _) in entries(table) {
             let problem = match key.get_ref().as_ref() {
-                name if self.version == 1 && SINCE_VERSION_2.contains(&name) => {
-                    format!("`{name}` needs `version = 2`, with a table [host.NAME] for each role")
+                name if !self.has_roles && NEED_ROLES.contains(&name) => {
+                    format!("`{name}` needs `version = {VERSION}`, with a table [host.NAME] for each role")
                 }
                 name if known.contains(&name) => continue,
                 "server" if known.contains(&"host") => {
-                    "in version 2, write [host.NAME] with a `count` instead of [server.NAME]".into()
+                    "in a file with roles, write [host.NAME] with a `count` instead of [server.NAME]".into()
                 }
                 name => format!("`{name}` is not a key of {what}. {}", advice(name, known)),
             };

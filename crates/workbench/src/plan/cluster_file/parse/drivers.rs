@@ -41,7 +41,7 @@ impl Reader<'_> {
             (Some(_), Some((key, _))) => {
                 Err(self.error(key.span(), "a file has either [test] or [client], not both"))
             }
-            (None, None) if self.version == 1 => Err(self.missing("[client]")),
+            (None, None) if !self.has_roles => Err(self.missing("[client]")),
             (None, None) => Err(self.missing("[test] or [client]")),
         }
     }

@@ -25,7 +25,7 @@ const MAX_NODES: usize = MAX_TCP_NODES - 1;
 const RESTART_DELAY: Duration = Duration::from_secs(1);
 
 impl Reader<'_> {
-    /// The role of all nodes in version 1, from the tables `[server.NAME]`.
+    /// The role of all nodes in a file without roles, from the tables `[server.NAME]`.
     pub(super) fn only_role(&self, tables: &DeTable<'_>) -> Result<Role, Mistake> {
         let mut role = Role { hosts: 0..MAX_TCP_NODES, ..Role::default() };
         self.add_servers(tables, &mut role.servers)?;
