@@ -73,7 +73,8 @@ impl Copier {
         let mut names: Vec<_> = layers.list(directory).into_iter().map(|it| it.name).collect();
         names.sort_unstable();
         for name in names {
-            self.prepare(layers, &mut [layers.child(directory, &name)], Intent::Move)?;
+            let entry = layers.child(directory, &name);
+            self.prepare(layers, &mut [entry], Intent::Move)?;
         }
         cover(layers, directory);
         Ok(())
@@ -81,13 +82,12 @@ impl Copier {
 
     /// Makes the copy of a directory empty exactly if the merged directory is.
     fn cover_if_empty(&mut self, layers: &mut Layers, directory: &Entry) -> nix::Result<()> {
-        match layers.list(directory).into_iter().map(|it| it.name).min() {
-            Some(name) => {
-                self.prepare(layers, &mut [layers.child(directory, &name)], Intent::Own)?
-            }
-            None => cover(layers, directory),
-        }
-        Ok(())
+        let Some(name) = layers.list(directory).into_iter().map(|it| it.name).min() else {
+            cover(layers, directory);
+            return Ok(());
+        };
+        let entry = layers.child(directory, &name);
+        self.prepare(layers, &mut [entry], Intent::Own)
     }
 
     /// Copies an original whose directory has been copied, and returns the new entry.
@@ -120,7 +120,7 @@ impl Copier {
                 (Kind::Link, _) => symlink(fs::read_link(from)?, to)?,
                 (_, Some(content)) => File::create_new(to)?.write_all(content)?,
                 _ if is_usable => {
-                    drop(io::copy(&mut File::open(from)?, &mut File::create_new(to)?)?)
+                    io::copy(&mut File::open(from)?, &mut File::create_new(to)?)?;
                 }
                 _ => drop(File::create_new(to)?),
             }
@@ -128,7 +128,7 @@ impl Copier {
             if entry.kind != Kind::Link {
                 fs::set_permissions(to, original.permissions())?;
             }
-            to.symlink_metadata().as_ref().map(key_of)
+            Ok(key_of(&to.symlink_metadata()?))
         });
         let key = key.map_err(|error| self.report_failure(entry, &error))?;
         if entry.kind == Kind::Directory {
