@@ -17,6 +17,7 @@ mod findings;
 mod histories;
 mod hostile;
 mod make_test;
+mod network;
 mod no_harm;
 mod node_replay;
 mod other_languages;
