@@ -3,6 +3,7 @@
 mod datagrams;
 mod faults;
 mod machines;
+mod options;
 
 use std::collections::BTreeSet;
 use std::fs;

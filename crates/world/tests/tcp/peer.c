@@ -15,6 +15,8 @@
 static int listener, connection;
 static long written_count, read_count, read_calls, salt;
 static char **words;
+// An option for the next connection.
+static int preset_name, preset_value;
 
 static long number(void) { return atol(*words++); }
 
@@ -52,6 +54,7 @@ static const char *connect_to(const char *host, int type) {
     struct addrinfo hints = {.ai_family = AF_INET, .ai_socktype = type}, *found;
     if (getaddrinfo(host, *words++, &hints, &found) != 0) return "unknown host";
     connection = socket(AF_INET, type, 0);
+    if (preset_name) setsockopt(connection, IPPROTO_TCP, preset_name, &preset_value, sizeof(int));
     written_count = read_count = 0;
     return result(connect(connection, found->ai_addr, found->ai_addrlen));
 }
@@ -124,6 +127,12 @@ static const char *keep_alive(void) {
     return result(setsockopt(connection, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on));
 }
 
+static const char *set_option(int level, int name) {
+    int value[2] = {number()};
+    if (level == SOL_SOCKET && name == SO_LINGER) value[1] = value[0];
+    return result(setsockopt(connection, level, name, value, sizeof value));
+}
+
 // Answers one echo request as a node does, on behalf of the node that it was addressed to.
 static const char *answer(void) {
     static char line[1000], dest[50];
@@ -150,6 +159,12 @@ static const char *execute(const char *command) {
     if (IS("read")) return read_bytes(number());
     if (IS("close")) return result(close(connection));
     if (IS("keep-alive")) return keep_alive();
+    if (IS("user-timeout")) return set_option(IPPROTO_TCP, TCP_USER_TIMEOUT);
+    if (IS("send-buffer")) return set_option(SOL_SOCKET, SO_SNDBUF);
+    if (IS("receive-buffer")) return set_option(SOL_SOCKET, SO_RCVBUF);
+    if (IS("linger")) return set_option(SOL_SOCKET, SO_LINGER);
+    if (IS("syn-retries")) return preset_name = TCP_SYNCNT, preset_value = number(), "ok";
+    if (IS("syn-timeout")) return preset_name = TCP_USER_TIMEOUT, preset_value = number(), "ok";
     if (IS("answer")) return answer();
     if (IS("sleep")) return result(usleep(1000 * number()));
     if (IS("salt")) return salt = number(), "ok";
