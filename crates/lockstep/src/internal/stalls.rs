@@ -24,6 +24,9 @@ pub enum Search {
     Off,
     /// Before calls that change a file or send data.
     Effects,
+    /// Before a call that changes a file, after `skip` others since the search began. A call counts
+    /// once for each call that precedes it, so the steps of a rare procedure outweigh a busy loop.
+    Changes { skip: u32 },
     /// At any kind of site, if the program has several threads.
     Races,
 }
@@ -86,6 +89,13 @@ pub(crate) const OTHER_CALLS: &str = "open openat creat truncate rename renameat
     linkat symlink symlinkat unlink unlinkat mkdir mkdirat rmdir msync copy_file_range io_submit";
 
 impl Point {
+    /// Whether it is a call that changes a file, and not one that sends data.
+    #[cfg(supervisor)]
+    pub(crate) fn changes_file(&self) -> bool {
+        let streams = ["(socket)", "(stdout)", "(stderr)"];
+        matches!(self, Point::Call(call) if !streams.iter().any(|it| call.ends_with(it)))
+    }
+
     /// A call on a file. Files whose names differ only in their numbers are the same point.
     pub(crate) fn call(name: &str, file: &str) -> Point {
         let plain =

@@ -127,6 +127,7 @@ pub(super) fn on_call(tree: &mut Tree, request: &Request) -> Option<Action> {
     let point = calls::point_of(request)?;
     let hit = tree.stalls.arms.count(&point);
     tree.stalls.sampler.observe_call(&point, hit, calls::is_log(tree, request));
+    tree.stalls.observe_change(&point, hit, tree.clock.now_ns);
     let arm = take_arm(tree, &point, hit)?;
     let location = format!("before {point} {}", locate(tree, id, request.position()));
     hold(tree, id, arm, location, None);
@@ -262,7 +263,8 @@ fn locate(tree: &mut Tree, id: Id, registers: &Registers) -> String {
 
 fn hold(tree: &mut Tree, thread: Id, arm: Arm, location: String, store: Option<(u64, Vec<u8>)>) {
     let (Arm { id, site, sample, .. }, now_ns) = (arm, tree.clock.now_ns);
-    let unreached_ns = sample.map_or(0, |sample| now_ns - sample.since_ns);
+    let unreached_ns =
+        sample.map_or(0, |it| if it.since_ns == 0 { u64::MAX } else { now_ns - it.since_ns });
     tree.tasks.thread_mut(thread).spin.streak = None;
     tree.stalls.begun.push(Stall { id, site, unreached_ns, location });
     tree.stalls.held.insert(id, Held { thread, since_ns: now_ns, store });

@@ -2,18 +2,20 @@
 //!
 //! - `arms`: the sites that are waiting for a thread;
 //! - `breakpoints`: how a process is made to stop at them;
-//! - `sampler`: which sites a search arms.
+//! - `sampler`, `changes`: which sites a search arms.
 
 pub(crate) mod arms;
 pub(crate) mod breakpoints;
+mod changes;
 pub(crate) mod sampler;
 
 use std::collections::BTreeMap;
 
 use self::arms::Arms;
 use self::breakpoints::Breakpoints;
+use self::changes::Changes;
 use self::sampler::Sampler;
-use crate::internal::stalls::{Restriction, Search, Stall, StallId};
+use crate::internal::stalls::{Point, Restriction, Search, Site, Stall, StallId};
 use crate::linux::kernel::Id;
 use crate::linux::kernel::ptrace::Signals;
 use crate::linux::models::futexes::AddressSpace;
@@ -22,6 +24,7 @@ use crate::linux::models::futexes::AddressSpace;
 pub(crate) struct Stalls {
     pub(crate) arms: Arms,
     pub(crate) sampler: Sampler,
+    changes: Changes,
     pub(crate) spaces: BTreeMap<AddressSpace, Breakpoints>,
     pub(crate) held: BTreeMap<StallId, Held>,
     /// The stalls that the caller has not taken yet.
@@ -45,6 +48,7 @@ impl Stalls {
         Stalls {
             arms: Arms::default(),
             sampler: Sampler::new(seed),
+            changes: Changes::default(),
             spaces: BTreeMap::new(),
             held: BTreeMap::new(),
             begun: Vec::new(),
@@ -56,6 +60,17 @@ impl Stalls {
     pub(crate) fn set_search(&mut self, search: Search) {
         if std::mem::replace(&mut self.sampler.search, search) != search {
             self.arms.forget_sampled(|_| true);
+            self.changes = Changes::default();
+        }
+    }
+
+    /// Arms the call that a thread is about to make, if a search for changes chooses it.
+    pub(crate) fn observe_change(&mut self, point: &Point, hit: u32, now_ns: u64) {
+        if let Search::Changes { skip } = self.sampler.search
+            && point.changes_file()
+            && let Some(since_ns) = self.changes.observe(point, hit, now_ns, skip)
+        {
+            self.arms.sample(Site { hit, ..point.clone().into() }, self.sampler.stamp(since_ns));
         }
     }
 }

@@ -28,7 +28,7 @@ pub(crate) struct Arm {
 /// When a search armed a site.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Sample {
-    /// From this time on, no thread can have reached the site unnoticed.
+    /// From this time on, no thread can have reached the site unnoticed. 0 if none ever has.
     pub(crate) since_ns: u64,
     /// The number of earlier stalls.
     pub(crate) stalls: u64,
