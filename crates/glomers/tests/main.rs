@@ -19,6 +19,7 @@ mod hostile;
 mod make_test;
 mod no_harm;
 mod node_replay;
+mod operator_commands;
 mod other_languages;
 mod own_workloads;
 mod planned_faults;

@@ -1,7 +1,7 @@
 //! Items for the `glomers` program. Any version may change them.
 
 pub use crate::plan::service::{Survey, TestRule};
-pub use crate::run::account::Account;
+pub use crate::run::account::{Account, CommandTally};
 pub use crate::run::nemeses::script::length::fit_time_limit;
 pub use crate::search::experiment::run_experiment_with;
 pub use crate::search::sweep::races::has_threads;

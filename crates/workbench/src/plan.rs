@@ -38,7 +38,7 @@ pub use self::date::{Date, DateError};
 use self::expectation::Expectation;
 pub use self::fault_script::FaultScript;
 pub use self::hosts::HostKind;
-pub(crate) use self::hosts::{Kind, PlannedHost};
+pub(crate) use self::hosts::{Kind, OperatorCommand, PlannedHost};
 pub use self::operations::PlannedOperation;
 pub use self::schedule::{PlannedDelay, Schedule};
 use self::service::{Survey, TestRule};
@@ -186,6 +186,26 @@ pub struct Load {
     /// Whether a sweep has planned the operations and faults, which therefore suit other seeds too.
     #[serde(skip_serializing_if = "is_default")]
     pub is_planned: bool,
+    /// Whether a sweep of this plan adds the fault `operator` to some seeds.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "is_default")]
+    pub runs_commands: bool,
+    /// Whether a sweep of this plan may add faults that the plan does not name.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "is_default")]
+    pub adds_faults: bool,
+    /// Whether the kills that it adds may lose unsynced data.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "is_default")]
+    pub adds_power_failures: bool,
+    /// Whether random kills spare the nodes that are not known to survive one.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "is_default")]
+    pub kills_only_durable: bool,
+    /// The index of the only command that the fault `operator` runs, modulo their number.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "is_default")]
+    pub only_command: Option<usize>,
 }
 
 #[doc(hidden)]

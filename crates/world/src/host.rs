@@ -29,6 +29,8 @@ pub(crate) enum Host {
 pub(crate) struct Program {
     pub(crate) engine: Engine,
     pub(crate) input: InputBuffer,
+    /// Input for its next step that is not a message.
+    pub(crate) console: Vec<u8>,
     pub(crate) printed: Printed,
     /// Splits its log into lines, for the watchers of logs.
     pub(crate) log_lines: LineSplitter,
@@ -112,6 +114,7 @@ impl Program {
         Self {
             engine,
             input,
+            console: Vec::new(),
             printed: Printed::new(limits.line_bytes),
             log_lines: LineSplitter::new(LOG_LINE_BYTES),
             starts_at: Time::ZERO,

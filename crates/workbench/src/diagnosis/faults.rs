@@ -153,7 +153,7 @@ impl<'a> Disruption<'a> {
             ended.map(|at| text!("{words} {}", seconds(at.time))).unwrap_or_default()
         };
         let (start, summary, end) = match &self.source {
-            Source::Rule(fault) if fault.is_stall => {
+            Source::Rule(fault) if fault.is_stall || fault.is_command => {
                 let what = clip(&fault.description, DESCRIPTION_CHARS);
                 let end = fault.ending.as_deref().unwrap_or("the stall ends");
                 (text!("{what}"), text!("{what}{}", at_end(" until")), end.into())

@@ -102,6 +102,8 @@ pub(super) struct Fault {
     /// Whether its whole effect is at its start, as that of a reset is.
     pub(super) is_instant: bool,
     pub(super) is_stall: bool,
+    /// Whether it is an operator command.
+    pub(super) is_command: bool,
     pub(super) targets: Targets,
 }
 
@@ -332,6 +334,7 @@ impl Fault {
             affects_messages: rule.is_some(),
             is_instant: false,
             is_stall: false,
+            is_command: false,
             targets: Targets::All,
         }
     }

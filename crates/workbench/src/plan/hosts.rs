@@ -21,6 +21,13 @@ pub(crate) struct PlannedHost {
     pub(crate) is_volatile: bool,
 }
 
+/// A key `operator.NAME` of a cluster file, and the hosts of its role.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct OperatorCommand {
+    pub(crate) name: String,
+    pub(crate) hosts: Vec<NodeId>,
+}
+
 /// What one host is. This decides how it starts, which faults it accepts, and what its exit means.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
@@ -129,6 +136,24 @@ impl Plan {
                 servers.chain(clients).collect()
             }
         }
+    }
+
+    /// The operator commands. `None` for a regression test whose file has not been read yet.
+    pub(crate) fn operator_commands(&self) -> Option<Vec<OperatorCommand>> {
+        let Some(file) = &self.cluster else { return Some(Vec::new()) };
+        let roles = file.parse().ok()?.roles;
+        let commands = roles.iter().flat_map(|role| {
+            let hosts = self.nodes.get(role.hosts.clone()).unwrap_or_default();
+            let names = role.operator.iter().map(|(name, _)| name.clone());
+            names.map(|name| OperatorCommand { name, hosts: hosts.to_vec() })
+        });
+        Some(commands.collect())
+    }
+
+    /// Whether its cluster file has an operator command.
+    #[doc(hidden)]
+    pub fn has_operator_commands(&self) -> bool {
+        self.operator_commands().is_some_and(|commands| !commands.is_empty())
     }
 
     /// Whether the operations are executions of a cluster file's test program.

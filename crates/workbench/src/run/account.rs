@@ -32,6 +32,8 @@ pub struct Account {
     /// The most switches between the threads of one host, from the first operation on.
     pub(crate) thread_switches: u64,
     pub(crate) restarts: Vec<Restart>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) commands: Vec<CommandTally>,
     /// Whether the run has a test program that never reached a server.
     pub(crate) is_test_isolated: bool,
     #[serde(skip)]
@@ -77,6 +79,8 @@ pub(crate) enum Omission {
     TooLate,
     /// No thread reached the site of this stall.
     NotReached,
+    /// The host of this command was down, or still executed it.
+    NotRun,
     /// The time limit ended it after this time.
     CutShort(Duration),
     /// These nodes were down or starting when it began, or restarted before its end.
@@ -95,6 +99,42 @@ pub(crate) struct Restart {
     pub(crate) code: Option<i32>,
     /// The rest of a sentence that begins with the host.
     pub(crate) description: String,
+}
+
+/// The executions of an operator command, in a run or in a sweep.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CommandTally {
+    pub(crate) name: String,
+    pub(crate) executions: u64,
+    pub(crate) successes: u64,
+    /// The first execution that failed by itself.
+    pub(crate) failure: Option<CommandFailure>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct CommandFailure {
+    pub(crate) node: NodeId,
+    /// Its last lines.
+    pub(crate) output: Vec<String>,
+}
+
+impl CommandTally {
+    /// One tally for each name, in alphabetical order.
+    pub(crate) fn sum(tallies: impl Iterator<Item = Self>) -> Vec<Self> {
+        let mut sums: Vec<Self> = Vec::new();
+        for tally in tallies {
+            match sums.binary_search_by(|sum| sum.name.cmp(&tally.name)) {
+                Ok(index) => {
+                    let sum = &mut sums[index];
+                    sum.executions = sum.executions.saturating_add(tally.executions);
+                    sum.successes = sum.successes.saturating_add(tally.successes);
+                    sum.failure = sum.failure.take().or(tally.failure);
+                }
+                Err(index) => sums.insert(index, tally),
+            }
+        }
+        sums
+    }
 }
 
 impl Account {

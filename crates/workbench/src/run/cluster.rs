@@ -1,7 +1,9 @@
 //! The hosts of a run: starts, kills and pauses them, and opens clients. `host` is a row of their
 //! table. `membership` handles joins and leaves, `machines` the hosts of a cluster file, `hardware`
-//! clocks and disks, `exits` what follows an exit, and `startup` the CPU limit during a start.
+//! clocks and disks, `exits` what follows an exit, `startup` the CPU limit during a start, and
+//! `commands` the operator commands.
 
+mod commands;
 mod exits;
 mod hardware;
 mod host;
@@ -21,6 +23,8 @@ use glomers_world::{
     HostIndex, HostRole, ProcessSpec, SpawnError, Startup, SteppedProgram, World, node_seed,
 };
 
+pub(crate) use self::commands::CommandOutcome;
+use self::commands::Execution;
 pub(crate) use self::hardware::NodeKind;
 pub(crate) use self::host::DiskFault;
 use self::host::{Host, Membership, State};
@@ -107,6 +111,8 @@ pub(crate) struct Cluster {
     /// The exits after which a server was restarted.
     pub(crate) restarts: Vec<Restart>,
     pub(crate) logs: Logs,
+    /// The operator commands that were started.
+    executions: Vec<Execution>,
     changes: Changes,
     startups: Startups,
     next_client: u64,
@@ -131,6 +137,7 @@ impl Cluster {
             hosts: hosts.collect(),
             restarts: Vec::new(),
             logs: Vec::new(),
+            executions: Vec::new(),
             next_client: 0,
             answers: Rc::default(),
             replies: Rc::default(),
@@ -325,6 +332,11 @@ impl Cluster {
     pub(crate) fn has_synced(&self, world: &World, node: usize) -> bool {
         self.hosts[node].storage.has_synced()
             || self.running_host(world, node).is_some_and(|host| world.has_synced(host))
+    }
+
+    /// Whether the node has synced a file, or has been restarted before.
+    pub(crate) fn is_durable(&self, world: &World, node: usize) -> bool {
+        self.hosts[node].starts > 1 || self.has_synced(world, node)
     }
 
     /// Keeps a node down until [`restart`](Self::restart). It loses its memory, and as much storage

@@ -10,6 +10,7 @@ pub(crate) mod adversary;
 mod ambush;
 mod asymmetric;
 mod clock;
+mod command_entry;
 mod description;
 mod duplication;
 mod fault;
@@ -19,6 +20,7 @@ mod links;
 mod loss;
 mod membership;
 mod one_way;
+mod operator;
 mod partition;
 mod pause;
 mod record;
@@ -26,6 +28,7 @@ mod reordering;
 mod requirements;
 mod reset;
 mod rules;
+mod schedule;
 pub mod script;
 mod slow;
 mod stall;
@@ -41,13 +44,15 @@ use glomers_protocol::NodeId;
 use glomers_world::World;
 
 use self::adversary::{Adversary, Order};
-use self::ambush::Ambush;
 pub(crate) use self::description::Targets;
 pub use self::description::describe;
 pub(crate) use self::fault::NO_EFFECT;
 use self::fault::{Fault, Injection};
+pub(crate) use self::operator::AIMED as AIMED_AT_COMMANDS;
+use self::operator::Operator;
 pub(crate) use self::requirements::check;
 pub use self::requirements::check_real_time;
+use self::schedule::Schedule;
 use self::script::{Request, ScriptRun, Start, Statement};
 use self::stall::Stalls;
 pub(crate) use self::stall::stalling;
@@ -69,7 +74,7 @@ pub struct Definition {
     pub explanation: &'static str,
     /// Its options.
     pub settings: &'static [&'static Setting],
-    /// `None` for the adversary and for stalls, which have no schedule.
+    /// `None` for the adversary, stalls and operator commands, which have no schedule.
     build: Option<fn(&Settings) -> Generator>,
 }
 
@@ -91,10 +96,16 @@ static FAULTS: &[Definition] = &[
     slow::DEFINITION,
 ];
 
-/// The random faults of clocks, threads, disks and TCP connections. They need virtual time, and a
-/// run whose nodes don't support one of them is refused.
-pub const MACHINE_FAULTS: &[Definition] =
-    &[clock::DEFINITION, reset::DEFINITION, stall::DEFINITION, syncs::FAILURE, syncs::STALL];
+/// The random faults of clocks, threads, disks and TCP connections, and operator commands. They
+/// need virtual time, and a run whose nodes don't support one of them is refused.
+pub const MACHINE_FAULTS: &[Definition] = &[
+    clock::DEFINITION,
+    operator::DEFINITION,
+    reset::DEFINITION,
+    stall::DEFINITION,
+    syncs::FAILURE,
+    syncs::STALL,
+];
 
 /// The shortest delay between an event and the fault that reacts to it. A script can't order a
 /// fault among the events of one instant, so without it the fault could not be replayed.
@@ -104,6 +115,8 @@ pub(super) const REACTION_TIME: Duration = Duration::from_nanos(1);
 pub const ADVERSARY: &str = adversary::DEFINITION.name;
 
 pub(crate) const STALL: &str = stall::DEFINITION.name;
+
+pub(crate) const OPERATOR: &str = operator::DEFINITION.name;
 
 /// Every fault that a plan can name: the adversary, and the random faults.
 pub fn definitions() -> impl Iterator<Item = &'static Definition> + Clone {
@@ -178,10 +191,13 @@ pub(crate) struct Nemesis {
     schedules: Vec<Schedule>,
     script: ScriptRun,
     adversary: Option<Adversary>,
+    operator: Option<Operator>,
     stalls: Stalls,
     mean_pause: Duration,
     /// When every fault ends, if that is before the end of the operations.
     heal_at: Option<Time>,
+    /// When the period without faults begins. Unlike `heal_at`, a replay has it too.
+    calm_at: Option<Time>,
     active: Vec<(InjectionId, Injection)>,
     /// Every fault so far, with its beginning and its end.
     record: Vec<Recorded>,
@@ -198,29 +214,6 @@ pub(crate) struct Nemesis {
     is_healing: bool,
 }
 
-/// A random fault, which alternately starts and ends.
-struct Schedule {
-    name: &'static str,
-    generate: Generator,
-    random: Random,
-    due: Time,
-    active: Option<InjectionId>,
-    /// Chooses the exact moment of a kill, a pause or a reset.
-    ambush: Option<Ambush>,
-}
-
-impl Schedule {
-    /// The fault that begins now. `None` if it is postponed.
-    fn next_fault(&mut self, now: Time, context: &FaultContext<'_>) -> Option<Generated> {
-        if let Some(held) = self.ambush.as_mut().and_then(Ambush::release) {
-            return Some(held);
-        }
-        let generated = (self.generate)(&context.cluster.targets(self.name), &mut self.random);
-        let Some(ambush) = &mut self.ambush else { return Some(generated) };
-        ambush.hold(generated, now, context).map(|latest| self.due = latest).err()
-    }
-}
-
 struct Recorded {
     fault: Fault,
     start: Time,
@@ -231,35 +224,25 @@ impl Nemesis {
     /// The faults of a plan: random ones, each with its own stream of the seed, and those of its
     /// script.
     pub(crate) fn new(plan: &CheckedPlan, world: &mut World, nodes: NodeKind) -> Self {
-        let schedule = |definition: &Definition| {
-            Some(Schedule {
-                name: definition.name,
-                generate: (definition.build?)(&plan.settings),
-                random: Random::derive(plan.seed, &format!("nemesis {}", definition.name)),
-                due: Time::ZERO + plan.nemesis_delay,
-                active: None,
-                ambush: (nodes == NodeKind::Supervised)
-                    .then(|| Ambush::of(definition.name, plan, world))
-                    .flatten(),
-            })
-        };
         let schedules = definitions()
             .filter(|definition| plan.has_fault(definition.name))
-            .filter_map(schedule)
+            .filter_map(|definition| Schedule::new(definition, plan, world, nodes))
             .collect();
         let script = ScriptRun::start(plan.faults().to_vec(), world);
         let ends_script = plan.revision >= 5 && plan.operations.is_none();
-        let heals_early = !plan.liveness.is_zero() && (ends_script || !plan.nemesis.is_empty());
-        let heal_at =
-            heals_early.then(|| Time::ZERO + plan.time_limit.saturating_sub(plan.liveness));
+        let calm_at = (!plan.liveness.is_zero())
+            .then(|| Time::ZERO + plan.time_limit.saturating_sub(plan.liveness));
+        let heal_at = calm_at.filter(|_| ends_script || !plan.nemesis.is_empty());
         let adversary = plan.has_fault(ADVERSARY).then(|| Adversary::start(plan, world));
         Self {
             schedules,
             script,
             adversary,
+            operator: Operator::of(plan),
             stalls: Stalls::new(plan),
             mean_pause: plan.nemesis_interval,
             heal_at,
+            calm_at,
             ends_script,
             time_limit: (plan.revision >= 5).then(|| Time::ZERO + plan.time_limit),
             is_replay: plan.operations.is_some(),
@@ -269,10 +252,12 @@ impl Nemesis {
 
     /// When it acts next, counted from the first operation.
     pub(crate) fn due(&self) -> Option<Time> {
-        let of_schedules = self.schedules.iter().map(|schedule| schedule.due);
+        let of_schedules = self.schedules.iter().filter_map(|schedule| schedule.due);
         of_schedules
             .chain(self.script.due())
             .chain(self.adversary.as_ref().map(Adversary::due))
+            .chain(self.operator.as_ref().map(|operator| operator.due))
+            .chain(self.overdue_command().map(|(_, at)| at))
             .chain(self.heal_at)
             .chain(self.stalls.due())
             .min()
@@ -315,35 +300,32 @@ impl Nemesis {
             }
             self.schedules.clear();
             self.stop_stalling();
-            self.adversary = None;
+            (self.adversary, self.operator) = (None, None);
             self.is_healing = true;
         }
-        if let Some(id) = self.settled_change(&context) {
-            return self.end(id, now, &mut context);
+        context.cluster.observe_commands(context.world);
+        if let Some((id, _)) = self.active.iter().find(|(_, it)| it.is_over(&context)) {
+            return self.end(*id, now, &mut context);
         }
         self.script.observe_syncs(&context);
-        for Schedule { ambush, due, .. } in &mut self.schedules {
-            if ambush.as_mut().is_some_and(|ambush| ambush.observe(context.world)) {
-                *due = now + REACTION_TIME;
-            }
-        }
-        while let Some(index) = self.schedules.iter().position(|schedule| schedule.due <= now) {
-            if let Some(step) = self.act_at_random(index, now, &mut context) {
-                return Some(step);
-            }
-        }
-        if let Some(step) = self.obey_adversary(now, &mut context) {
-            return Some(step);
+        let step = (self.follow_schedules(now, &mut context))
+            .or_else(|| self.run_command(now, &mut context))
+            .or_else(|| self.obey_adversary(now, &mut context));
+        if step.is_some() {
+            return step;
         }
         loop {
             if self.is_healing {
-                if let Some((id, _)) = self.active.first() {
-                    return self.end(*id, now, &mut context);
+                if let Some(id) = self.oldest_to_heal() {
+                    return self.end(id, now, &mut context);
                 }
                 self.is_healing = false;
                 self.expire_stalls(Time::MAX, &mut context);
             }
             let Some(request) = self.script.next(now) else {
+                if let Some((id, _)) = self.overdue_command().filter(|(_, at)| *at <= now) {
+                    return self.end(id, now, &mut context);
+                }
                 self.expire_stalls(now, &mut context);
                 self.update_searches(now, &mut context);
                 return None;
@@ -375,7 +357,7 @@ impl Nemesis {
         }
     }
 
-    /// Injects no more faults, and heals the oldest one that is still active.
+    /// Injects no more faults, and heals the oldest one that is still active. Commands are last.
     pub(crate) fn stop(
         &mut self,
         now: Time,
@@ -383,12 +365,18 @@ impl Nemesis {
         cluster: &mut Cluster,
     ) -> Option<Step> {
         (self.schedules, self.adversary, self.heal_at) = (Vec::new(), None, None);
+        self.operator = None;
         self.script.cancel();
         let mut context = FaultContext { world, cluster };
         self.stop_stalling();
         self.update_searches(now, &mut context);
         self.expire_stalls(Time::MAX, &mut context);
-        self.end(self.active.first()?.0, now, &mut context)
+        let id = self.oldest_to_heal().or_else(|| Some(self.active.first()?.0))?;
+        self.end(id, now, &mut context)
+    }
+
+    fn oldest_to_heal(&self) -> Option<InjectionId> {
+        self.active.iter().find(|(_, injection)| !injection.fault.is_command()).map(|(id, _)| *id)
     }
 
     /// The faults so far, as a script that replays them.
@@ -412,47 +400,6 @@ impl Nemesis {
         };
         let start = Span(self.record[id.0].start.since(Time::ZERO));
         Some(Step { request: Value::string(format!("at {start} {}", step.fault)), ..step })
-    }
-
-    /// An active fault that has ended by itself, if any.
-    fn settled_change(&self, context: &FaultContext<'_>) -> Option<InjectionId> {
-        let is_over = |injection: &Injection| {
-            let is_changing = |node| context.cluster.is_changing(node);
-            !injection.fault.has_duration()
-                && !injection.fault.changing_node().is_some_and(is_changing)
-        };
-        self.active.iter().find(|(_, injection)| is_over(injection)).map(|(id, _)| *id)
-    }
-
-    /// Begins or ends a random fault. Leaves a membership change in progress alone: it ends by
-    /// itself.
-    fn act_at_random(
-        &mut self,
-        index: usize,
-        now: Time,
-        context: &mut FaultContext<'_>,
-    ) -> Option<Step> {
-        let schedule = &mut self.schedules[index];
-        let active =
-            schedule.active.and_then(|id| self.active.iter().find(|(other, _)| *other == id));
-        let step = match active {
-            Some((_, injection)) if !injection.fault.has_duration() => None,
-            Some((id, _)) => {
-                schedule.active = None;
-                let id = *id;
-                self.end(id, now, context)
-            }
-            None => {
-                let Generated { fault, request } = schedule.next_fault(now, context)?;
-                let name = schedule.name;
-                let (id, step) = self.begin(name, fault, request, now, context);
-                self.schedules[index].active = Some(id);
-                Some(step)
-            }
-        };
-        let schedule = &mut self.schedules[index];
-        schedule.due = now + self.mean_pause.mul_f64(schedule.random.f64() * 2.0);
-        step
     }
 }
 

@@ -7,8 +7,9 @@
 //! server ends, the launcher ends with the same status.
 //!
 //! A *task* is a command that the launcher runs when it receives a message with the task's name as
-//! its type: `setup`, or the test's `run` and `check`. The test's host is a launcher without
-//! servers. It replies with `NAME_ok`, or with an error that quotes the task's output.
+//! its type: `setup`, `operator.NAME`, or the test's `run` and `check`. The test's host is a
+//! launcher without servers. It replies with `NAME_ok`, or with an error that quotes the task's
+//! output.
 //!
 //! Before the first run, [`check`] validates the file, and [`prepare`] runs its `prepare` commands.
 //!
@@ -28,7 +29,8 @@ use std::path::Path;
 use std::{fs, io};
 
 use glomers_protocol::NodeId;
-use glomers_world::{ExitReport, HostSpec, ProcessSpec, SpawnError, World};
+use glomers_world::{ExitReport, HostIndex, HostSpec, ProcessSpec, SpawnError, World};
+use serde_json::json;
 
 pub use self::command::ServerCommand;
 pub use self::logs::Announcement;
@@ -132,6 +134,18 @@ impl Servers {
         let mut spec = HostSpec::new(ProcessSpec { program, arguments, ..spec });
         spec.variables = variables;
         Ok(spec)
+    }
+
+    /// Asks the launcher of a running host for a task, and forgets that task's earlier execution.
+    pub(crate) fn start_task(&self, world: &mut World, host: HostIndex, task: &str) {
+        self.logs.forget(world.id(host), task);
+        world.write_to_console(host, &json!({ "body": { "type": task } }).to_string());
+    }
+
+    /// How a task has ended since its host's last start. An error has the task's output.
+    pub(crate) fn task_result(&self, node: &NodeId, task: &str) -> Option<Result<(), Vec<String>>> {
+        let has_succeeded = self.logs.has_succeeded(node, task)?;
+        Some(if has_succeeded { Ok(()) } else { Err(self.logs.lines(node, task)) })
     }
 
     /// Limits the log in the report of a node's exit to the server that has ended.

@@ -7,6 +7,7 @@
 //!   with all of them hides.
 //! - `aim`: the seeds that use the adversary, and the default faults;
 //! - `races`: the seeds that stall threads; `service`: the planned seeds of a test program;
+//! - `operator`: the seeds that run operator commands;
 //! - `behavior`: what a run did, as a set of features, and an estimate of what is still unseen;
 //! - `goals`: the nodes' assertions that must hold in at least one run;
 //! - `report`: the failures in groups, and the verdict.
@@ -14,6 +15,7 @@
 mod aim;
 mod behavior;
 mod goals;
+mod operator;
 pub(crate) mod races;
 mod report;
 pub(crate) mod service;
@@ -37,6 +39,7 @@ use self::service::inquiry::Inquiry;
 pub use self::swarm::{Swarm, vary};
 use crate::executor::{ExecuteError, Executor, Job};
 use crate::plan::Plan;
+use crate::run::account::CommandTally;
 use crate::run::nemeses::STALL;
 use crate::run::{CheckedPlan, PlanError};
 use crate::text::count;
@@ -117,6 +120,10 @@ pub struct SeedResult {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub faults: Vec<String>,
+    /// What became of its operator commands.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub commands: Vec<CommandTally>,
 }
 
 /// A verdict as sweeps store it.
@@ -175,6 +182,7 @@ impl SeedResult {
             .find(|it| is_undecided_test && it.remark == Some(RemarkKind::Hint));
         Self {
             service: None,
+            commands: account.commands.clone(),
             symptom: conclusion.failure.as_ref().and_then(|failure| failure.symptom.clone()),
             faults: conclusion
                 .failure

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::facts::{Facts, Policy, Progress};
 use super::warnings::{Warning, WarningKind};
 use crate::plan::span::Span;
-use crate::run::account::{Account, Effect, Omission};
+use crate::run::account::{Account, CommandFailure, CommandTally, Effect, Omission};
 use crate::text::{count, excerpt, listed};
 
 /// Why a valid run proves nothing about faults. It displays as a sentence.
@@ -64,6 +64,11 @@ pub(crate) fn omissions(account: &Account) -> impl Iterator<Item = Warning> {
                 "No thread reached the site of `{statement}` in time. The site of an instruction \
                  is valid only for the build that recorded it."
             ),
+            Omission::NotRun => {
+                format!(
+                    "`{statement}` had no effect: the host was down, or still ran that command."
+                )
+            }
             Omission::TooLate => format!("The time limit came before `{statement}`. {RAISE}"),
             Omission::CutShort(lasted) => {
                 format!("The time limit ended `{statement}` after {}. {RAISE}", Span(*lasted))
@@ -82,10 +87,31 @@ pub(crate) fn omissions(account: &Account) -> impl Iterator<Item = Warning> {
     sentences.map(|sentence| Warning::new(WarningKind::IdleFault, 1, sentence))
 }
 
+/// Describes an operator command that has never succeeded, with the end of its output.
+pub(crate) fn unsuccessful_command(tally: &CommandTally) -> Option<String> {
+    const LINE_CHARS: usize = 240;
+    let outcome = match &tally.failure {
+        None => "None ended before its host or the run did.".to_owned(),
+        Some(CommandFailure { node, output }) if output.is_empty() => {
+            format!("On {}, it failed and printed nothing.", excerpt(node.as_str(), 100))
+        }
+        Some(CommandFailure { node, output }) => {
+            let lines = output.iter().map(|line| format!("\n    {}", excerpt(line, LINE_CHARS)));
+            format!("On {}, it printed:{}", excerpt(node.as_str(), 100), lines.collect::<String>())
+        }
+    };
+    let (name, executions) = (excerpt(&tally.name, 100), count(tally.executions, "execution"));
+    (tally.successes == 0).then(|| {
+        format!("The operator command `{name}` never succeeded in {executions}. {outcome}")
+    })
+}
+
 /// The warnings of a complete run.
 pub(super) fn warnings(facts: &Facts, validity: Validity, completed: u64) -> Vec<Warning> {
     let (account, is_valid) = (&facts.account, validity == Validity::Valid);
     let mut warnings: Vec<Warning> = omissions(account).collect();
+    let unsuccessful = account.commands.iter().filter_map(unsuccessful_command);
+    warnings.extend(unsuccessful.map(|sentence| Warning::new(WarningKind::IdleFault, 1, sentence)));
     let hits = account.hits().count() as u64;
     if is_valid && account.is_test_isolated {
         warnings.push(Warning::new(WarningKind::IdleFault, 1, Untested::Servers.to_string()));

@@ -84,6 +84,16 @@ impl World {
         Ok(host)
     }
 
+    /// Writes a line to the standard input of a machine, whose messages may go to its client. The
+    /// journal does not record it.
+    #[doc(hidden)]
+    pub fn write_to_console(&mut self, host: HostIndex, line: &str) {
+        if let Some(program) = self.hosts[host.slot()].program_mut() {
+            program.console.extend(line.bytes().chain([b'\n']));
+            self.mark_ready(host);
+        }
+    }
+
     /// The addresses on which a host listens for simulated TCP connections, in ascending order.
     pub fn listeners(&self, host: HostIndex) -> Vec<SocketAddrV4> {
         self.hosts[host.slot()].lockstep().map(Process::listeners).unwrap_or_default()

@@ -272,7 +272,8 @@ impl World {
             // Resuming marks it as ready again.
             return;
         }
-        let (mut input, mut output) = (Vec::new(), std::mem::take(&mut self.programs.output));
+        let mut input = std::mem::take(&mut program.console);
+        let mut output = std::mem::take(&mut self.programs.output);
         let written = program.input.write_to(&mut input, |arrival, body| {
             self.network.delivered(now, arrival, body, &mut self.records);
         });

@@ -130,6 +130,11 @@ impl SweepArguments {
         let is_bare = !sources.has("nemesis") && !sources.has_challenge() && !plan.has_faults();
         let faulty = sweep::with_default_faults(&plan).filter(|_| is_bare && swarm.faults);
         let mut plan = faulty.unwrap_or_else(|| plan.into_plan());
+        let names_no_fault = sources.has("nemesis") && plan.nemesis.is_empty();
+        plan.load.runs_commands = plan.has_operator_commands()
+            && !(self.fixed || names_no_fault || plan.nemesis_script.is_some());
+        plan.load.adds_faults = is_bare && swarm.faults && plan.load.runs_commands;
+        plan.load.adds_power_failures = plan.load.adds_faults && may_cut_power(sources);
         // A fixed interval between faults may not fit into a short run.
         plan.load.grows_with_seed = swarm.faults && !sources.has("time-limit");
         plan.load.stalls_some_seeds = !self.fixed
@@ -254,7 +259,7 @@ impl SweepArguments {
         let open = OpenChoices {
             faults: !self.fixed && !fixing.iter().any(|name| sources.has(name)),
             overlap: !sources.has("concurrency"),
-            power: sources.value("nemesis-kill-storage").is_none_or(|mode| mode != "kept"),
+            power: may_cut_power(sources),
         };
         let plan = survey(plan, baseline, open, &settings.executor(self.jobs))?;
         if !sources.has("seeds") && self.seed.is_none() {
@@ -315,6 +320,10 @@ pub(crate) fn replay_commands(report: &Report, command_line: &[String]) -> Strin
     escape_lines(&text)
 }
 
+fn may_cut_power(sources: &Sources) -> bool {
+    sources.value("nemesis-kill-storage").is_none_or(|mode| mode != "kept")
+}
+
 /// The number of seeds in these ranges.
 pub(super) fn total(seeds: &[Range<u64>]) -> u64 {
     seeds.iter().map(|range| range.end - range.start).sum()
@@ -323,7 +332,10 @@ pub(super) fn total(seeds: &[Range<u64>]) -> u64 {
 /// The faults of a sweep that names none, and how to add more.
 fn describe_default_faults(plan: &Plan) -> String {
     if plan.nemesis.is_empty() {
-        let faults = if plan.load.stalls_some_seeds {
+        let faults = if plan.load.adds_faults {
+            "Faults were injected only during operator commands. To add more: --nemesis \
+             adversary,partition,loss"
+        } else if plan.load.stalls_some_seeds {
             "The network had no faults. To add some: --nemesis adversary,partition,loss,stall"
         } else {
             "No faults were injected. To add some: --nemesis adversary,partition,loss"

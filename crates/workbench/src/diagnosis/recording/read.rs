@@ -224,7 +224,8 @@ impl Builder {
                 !nemeses::MACHINE_FAULTS.iter().any(|it| Some(it.name) == name);
             fault.is_instant = name == Some("reset");
             fault.is_stall = name == Some(nemeses::STALL);
-            fault.partition = nemeses::describe(result).filter(|_| !fault.is_stall);
+            fault.is_command = name == Some(nemeses::OPERATOR);
+            fault.partition = nemeses::describe(result).filter(|_| fault.affects_messages);
             fault.targets = Targets::of(request, result, &self.run.nodes);
         } else if result.value.as_keyword() == Some(nemeses::NO_EFFECT) {
             self.run.faults.remove(index);

@@ -15,6 +15,9 @@ use crate::plan::document::Mistake;
 /// How long a server may take to become ready, unless its file says otherwise.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// How long a `setup` or operator command or an execution of the test may take, in virtual time.
+pub(super) const TASK_TIMEOUT: Duration = Duration::from_secs(300);
+
 /// A parsed cluster file.
 #[derive(Debug)]
 pub(crate) struct Definition {
@@ -39,6 +42,8 @@ pub(crate) struct Role {
     pub(crate) servers: Vec<Server>,
     /// The programs that its first host runs on request, by [`SETUP`], [`RUN`] or [`CHECK`].
     pub(crate) tasks: BTreeMap<&'static str, Task>,
+    /// The keys `operator.NAME`, in the order of the file.
+    pub(crate) operator: Vec<(String, Command)>,
     /// The indices of the roles that must be ready before it starts.
     pub(crate) needs: Vec<usize>,
     /// How long after an exit a host is restarted. `None` if an exit is a failure.
@@ -52,6 +57,11 @@ pub(crate) const SETUP: &str = "setup";
 pub(crate) const RUN: &str = "run";
 /// The task that runs after the faults have healed.
 pub(crate) const CHECK: &str = "check";
+
+/// The task of an operator command. No server or other task has a dot in its name.
+pub(crate) fn operator_task(command: &str) -> String {
+    format!("operator.{command}")
+}
 
 /// What sends requests to the servers.
 #[derive(Debug)]
@@ -193,6 +203,7 @@ impl Definition {
         let tasks = tasks.chain(self.clients().map(|clients| &clients.task));
         let mut commands: Vec<&Command> =
             of_servers.flatten().chain(tasks.map(|task| &task.run)).collect();
+        commands.extend(self.roles.iter().flat_map(|role| &role.operator).map(|(_, run)| run));
         commands.compact_sort_by_key(|command| command.span.start);
         commands.dedup_by_key(|command| command.span.start);
         commands
@@ -221,6 +232,23 @@ impl Definition {
 
     pub(crate) fn role_index(&self, host: usize) -> usize {
         self.roles.partition_point(|role| role.hosts.start <= host) - 1
+    }
+
+    /// The tasks of the host with this index, with their names.
+    pub(crate) fn tasks_on(&self, index: usize) -> impl Iterator<Item = (String, Task)> {
+        let role = self.role_of(index);
+        let of_operator = role.operator.iter().map(move |(name, run)| {
+            let Server { first, others, is_unprivileged, .. } = &role.servers[0];
+            let settings = if index == role.hosts.start { first } else { others };
+            let task = Task {
+                run: run.clone(),
+                environment: settings.environment.clone(),
+                is_unprivileged: *is_unprivileged,
+                timeout: Some(TASK_TIMEOUT),
+            };
+            (operator_task(name), task)
+        });
+        role.tasks.iter().map(|(name, task)| ((*name).to_owned(), task.clone())).chain(of_operator)
     }
 
     /// The servers that run on the node with this index.

@@ -15,7 +15,7 @@ use glomers_protocol::NodeId;
 use glomers_world::MachineModel;
 use toml::de::{DeTable, DeValue};
 
-use super::definition::{Command, Definition, Environment, Templates};
+use super::definition::{Command, Definition, Environment, TASK_TIMEOUT, Templates};
 use super::template::{NamedRole, Scope, Template};
 use super::words::{ShellSyntax, Split, SyntaxKind};
 use crate::plan::date::{self, Date};
@@ -26,10 +26,18 @@ use crate::plan::span::Span;
 /// The latest version of the format.
 const VERSION: i64 = 3;
 /// The keys that a file of version 1 can't have.
-const SINCE_VERSION_2: [&str; 9] =
-    ["host", "test", "count", "needs", "restart", "setup", "faults", "hosts", "bootstrap"];
-/// How long a `setup` command or an execution of the test may take, in virtual time.
-const TASK_TIMEOUT: Duration = Duration::from_secs(300);
+const SINCE_VERSION_2: [&str; 10] = [
+    "host",
+    "operator",
+    "test",
+    "count",
+    "needs",
+    "restart",
+    "setup",
+    "faults",
+    "hosts",
+    "bootstrap",
+];
 
 pub(super) fn definition(text: &str) -> Result<Definition, Mistake> {
     let document = DeTable::parse(text)

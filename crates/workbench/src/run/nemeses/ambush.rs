@@ -2,7 +2,8 @@
 //!
 //! A sync or a reply takes a few milliseconds, and the code between two calls takes no time, so a
 //! fault at a random time rarely or never hits one. Most kills therefore wait for a sync or a call,
-//! and most resets and some pauses for a reply in flight.
+//! and most resets and some pauses for a reply in flight. Faults also wait for a moment within an
+//! operator command.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -10,10 +11,13 @@ use std::time::Duration;
 
 use glomers_node::{Random, Time};
 use glomers_protocol::{Header, NodeId, RawValue};
+use glomers_world::internal::stalls::Search;
 use glomers_world::{ConnectionEvent, DatagramEvent, HAS_SUPERVISOR, MessageEnd, Side, World};
 
 use super::fault::Fault;
-use super::{FaultContext, Generated, kill, pause, reset};
+use super::{
+    AIMED_AT_COMMANDS, FaultContext, Generated, OPERATOR, REACTION_TIME, kill, pause, reset,
+};
 use crate::plan::Plan;
 
 /// How long a fault waits for its moment before it happens anyway.
@@ -48,11 +52,11 @@ enum Moment {
     Syncing,
     /// A target has a sync in progress, and has just replied to a client.
     Replied,
-    /// A thread of a target has stalled before a call that changes a file or sends data.
-    BeforeCall,
+    /// A thread of a target has stalled before a call that this search has chosen.
+    BeforeCall(Search),
     /// A reply to a client or to a node is in flight, after `skip` others that the fault would hit.
     InFlight { is_to_client: bool, skip: u64 },
-    /// The moment has come, and the fault is due.
+    /// The moment has come, or depends only on the time.
     Arrived,
 }
 
@@ -61,7 +65,9 @@ impl Ambush {
     /// under virtual time.
     pub(super) fn of(name: &str, plan: &Plan, world: &mut World) -> Option<Self> {
         let is_reset = name == reset::DEFINITION.name;
-        let waits = if name == kill::DEFINITION.name {
+        let waits = if plan.has_fault(OPERATOR) && AIMED_AT_COMMANDS.contains(&name) {
+            true
+        } else if name == kill::DEFINITION.name {
             plan.machine_model().is_private()
         } else {
             plan.revision >= 4 && (is_reset || name == pause::DEFINITION.name)
@@ -92,7 +98,7 @@ impl Ambush {
                 if self.awaits_calls
                     && self.random.chance(if nodes.iter().any(has_synced) { 0.3 } else { 0.6 }) =>
             {
-                Moment::BeforeCall
+                Moment::BeforeCall(Search::Effects)
             }
             (Fault::Kill(nodes), 1) if nodes.iter().any(has_synced) => Moment::Syncing,
             (Fault::Kill(nodes), 2..) if nodes.iter().any(has_synced) => Moment::Replied,
@@ -106,6 +112,28 @@ impl Ambush {
         };
         self.waiting = Some((generated, moment));
         Ok(now + LONGEST_WAIT)
+    }
+
+    /// Holds a fault for a moment within some work of its targets, which begins now. It takes about
+    /// `length`, and may continue in the background for `aftermath`. Returns the longest wait.
+    pub(super) fn hold_within(
+        &mut self,
+        generated: Generated,
+        (length, aftermath): (Duration, Duration),
+    ) -> Duration {
+        let (whole, share) = (length + aftermath, self.random.f64());
+        let (moment, wait) = match (&generated.fault, self.random.below(8)) {
+            (Fault::Kill(_), 3..) if self.awaits_calls => {
+                let bound = 4 << self.random.below(3);
+                let search = Search::Changes { skip: self.random.below(bound) as u32 };
+                (Moment::BeforeCall(search), whole)
+            }
+            (Fault::Kill(_), 2) => (Moment::Syncing, whole),
+            (_, choice) if choice % 2 == 0 => (Moment::Arrived, length.mul_f64(share)),
+            _ => (Moment::Arrived, whole.mul_f64(share * share)),
+        };
+        self.waiting = Some((generated, moment));
+        wait.max(REACTION_TIME)
     }
 
     /// Whether the moment for the held fault has just come. Call it after each event.
@@ -129,7 +157,7 @@ impl Ambush {
                 *skip = skip.saturating_sub(count);
                 has_come
             }
-            Moment::BeforeCall | Moment::Arrived => false,
+            Moment::BeforeCall(_) | Moment::Arrived => false,
         };
         if has_come {
             *moment = Moment::Arrived;
@@ -137,17 +165,19 @@ impl Ambush {
         has_come
     }
 
-    /// The nodes whose kill waits until one of them stalls before a call.
-    pub(super) fn awaited_stalls(&self) -> Option<&[NodeId]> {
+    /// The nodes whose kill waits until one of them stalls before a call, and the search for it.
+    pub(super) fn awaited_stalls(&self) -> Option<(&[NodeId], Search)> {
         match &self.waiting {
-            Some((Generated { fault: Fault::Kill(nodes), .. }, Moment::BeforeCall)) => Some(nodes),
+            Some((Generated { fault: Fault::Kill(nodes), .. }, Moment::BeforeCall(search))) => {
+                Some((nodes, *search))
+            }
             _ => None,
         }
     }
 
     /// Whether the held fault was waiting for such a stall.
     pub(super) fn observe_stall(&mut self) -> bool {
-        let waiting = self.waiting.as_mut().filter(|(_, moment)| *moment == Moment::BeforeCall);
+        let waiting = self.waiting.as_mut().filter(|(_, it)| matches!(it, Moment::BeforeCall(_)));
         waiting.map(|(_, moment)| *moment = Moment::Arrived).is_some()
     }
 

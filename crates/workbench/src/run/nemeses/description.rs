@@ -6,7 +6,7 @@ use glomers_world::{Partition, Rule};
 
 use super::fault::Fault;
 use super::links::BadLinks;
-use super::script;
+use super::{command_entry, script};
 use crate::plan::FaultScript;
 
 /// What a fault acts on.
@@ -38,9 +38,9 @@ impl Targets {
     }
 }
 
-/// Describes the result entry of a nemesis action that cuts links, stalls a thread or ends a fault:
-/// `n1 is cut off from n0 and n2`, `the partition heals`. `None` for any other operation, such as a
-/// restart; for the start of other faults, use the description in the journal.
+/// Describes the result entry of a nemesis action that cuts links, stalls a thread, runs a command
+/// or ends a fault: `n1 is cut off from n0 and n2`, `the partition heals`. `None` for any other
+/// operation, such as a restart; for the start of other faults, use the description in the journal.
 pub fn describe(operation: &Operation) -> Option<String> {
     let is_request = operation.value.is_nil() || operation.value.as_str().is_some();
     if operation.process != Process::Nemesis || is_request {
@@ -54,6 +54,7 @@ pub fn describe(operation: &Operation) -> Option<String> {
         "stop-partition" | "stop-one-way" | "stop-asymmetric" => "the partition heals",
         "start-stall" => operation.value.as_map()?.first()?.1.as_str()?,
         "stop-stall" => "the stalled thread continues",
+        "start-operator" | "stop-operator" => return command_entry::describe(&operation.value),
         "stop-loss" => "message loss ends",
         "stop-flaky" => "the flaky links recover",
         "stop-slow" => "the slow links recover",

@@ -14,7 +14,7 @@ use glomers_world::{
 
 use super::links::BadLinks;
 use super::rules::{Label, NthMessage, Observed, OneMessage};
-use super::{FaultContext, Step};
+use super::{FaultContext, Step, command_entry};
 use crate::plan::span::Span;
 use crate::run::account::Effect;
 use crate::run::cluster::DiskFault;
@@ -60,6 +60,8 @@ pub(crate) enum Fault {
     Join(NodeId),
     /// A node leaves permanently.
     Leave(NodeId),
+    /// A host runs an operator command. The fault ends when the command does.
+    Run { command: String, node: NodeId },
 }
 
 impl Fault {
@@ -83,20 +85,18 @@ impl Fault {
             Self::Pause(_) => "pause",
             Self::Stall { .. } => "stall",
             Self::Join(_) | Self::Leave(_) => "membership",
+            Self::Run { .. } => "operator",
         }
     }
 
     /// Whether the fault lasts until it is healed. Otherwise it ends by itself.
     pub(super) fn has_duration(&self) -> bool {
-        !matches!(self, Self::Join(_) | Self::Leave(_) | Self::Reset { .. })
+        !matches!(self, Self::Join(_) | Self::Leave(_) | Self::Reset { .. } | Self::Run { .. })
     }
 
-    /// The node that joins or leaves, if one does.
-    pub(super) fn changing_node(&self) -> Option<&NodeId> {
-        match self {
-            Self::Join(node) | Self::Leave(node) => Some(node),
-            _ => None,
-        }
+    /// Whether it is an operator command, which can't be healed.
+    pub(super) fn is_command(&self) -> bool {
+        matches!(self, Self::Run { .. })
     }
 
     /// Removes a node from the fault's targets. Returns `false` if no target is left.
@@ -122,7 +122,10 @@ impl Fault {
                 has_others(nodes) & peers.as_mut().is_none_or(has_others)
             }
             Self::OneMessage { message, .. } => message.src != *node && message.dest != *node,
-            Self::Join(only) | Self::Leave(only) | Self::Stall { node: only, .. } => only != node,
+            Self::Join(only)
+            | Self::Leave(only)
+            | Self::Stall { node: only, .. }
+            | Self::Run { node: only, .. } => only != node,
             Self::Lose { .. } | Self::Duplicate { .. } | Self::Reorder { .. } => true,
         }
     }
@@ -212,6 +215,11 @@ impl Fault {
             Self::Leave(node) => {
                 (None, membership(node, context.cluster.leave(context.world, node)))
             }
+            Self::Run { command, node } => {
+                has_hit.set(context.cluster.run_command(context.world, node, command));
+                let (description, result) = command_entry::of_start(command, node, has_hit.get());
+                (Some(Box::new(Label(description))), result)
+            }
         };
         let rule = rule.map(|rule| {
             context.world.install_rule(Observed { rule, has_hit: Rc::clone(&has_hit) })
@@ -233,7 +241,7 @@ impl Fault {
             Self::Join(node) | Self::Leave(node) => {
                 context.cluster.is_changing(node).then_some(Effect::Hit)
             }
-            Self::Kill(_) | Self::Stall { .. } => None,
+            Self::Kill(_) | Self::Stall { .. } | Self::Run { .. } => None,
         };
         let without_hit = without_hit.unwrap_or(Effect::NoTarget);
         let f = match self {
@@ -295,6 +303,17 @@ impl Injection {
         }
     }
 
+    /// Whether it has ended by itself.
+    pub(super) fn is_over(&self, FaultContext { cluster, .. }: &FaultContext<'_>) -> bool {
+        match &self.fault {
+            Fault::Join(node) | Fault::Leave(node) => !cluster.is_changing(node),
+            Fault::Run { command, node } => {
+                !(self.has_hit.get() && cluster.is_executing(node, command))
+            }
+            fault => !fault.has_duration(),
+        }
+    }
+
     /// What it has done so far.
     pub(super) fn effect(&self, context: &FaultContext<'_>) -> Effect {
         let has_hit = self.has_hit.get() || self.fault.disk_hits(context) > self.disk_hits;
@@ -337,7 +356,10 @@ impl Injection {
                         skew(context, nodes, -offset_ns, "restored")
                     }
                     Fault::Disk(fault, nodes) => repair_disks(context, *fault, nodes, &free),
-                    Fault::Reset { .. } if !self.has_hit.get() => Value::keyword(NO_EFFECT),
+                    Fault::Reset { .. } | Fault::Run { .. } if !self.has_hit.get() => {
+                        Value::keyword(NO_EFFECT)
+                    }
+                    Fault::Run { command, node } => command_entry::of_end(command, node, context),
                     _ => Value::keyword("network-healed"),
                 };
                 (Name::from(format!("stop-{}", self.name).as_str()), Value::Nil, result)

@@ -5,7 +5,7 @@ use glomers_node::Time;
 
 use super::fault::{Fault, Injection};
 use super::{FaultContext, InjectionId, Nemesis, Recorded, Step};
-use crate::run::account::{InjectedFault, Omission};
+use crate::run::account::{Effect, InjectedFault, Omission};
 
 impl Nemesis {
     /// Records that an operation is in progress.
@@ -80,6 +80,10 @@ impl Nemesis {
             && !self.is_replay
         {
             self.omissions.push((text.to_owned(), Omission::Spared(spared)));
+        }
+        if injection.fault.is_command() && self.injected[id.0].effect != Effect::Hit {
+            let statement = self.script.statement_of(id).filter(|_| !self.is_replay);
+            self.omissions.extend(statement.map(|(text, _)| (text.to_owned(), Omission::NotRun)));
         }
         let others: Vec<&Injection> = self.active.iter().map(|(_, other)| other).collect();
         Some(injection.end(&others, context))

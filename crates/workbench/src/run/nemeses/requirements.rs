@@ -33,6 +33,13 @@ pub(crate) fn check(plan: &CheckedPlan, nodes: NodeKind) -> Result<(), PlanError
             value: "used without it".to_owned(),
         });
     }
+    if plan.has_fault(super::OPERATOR) && !plan.has_operator_commands() {
+        return Err(PlanError::OutOfRange {
+            what: "the fault `operator`",
+            expected: "needs a cluster file with a key `operator.NAME`",
+            value: "used without one".to_owned(),
+        });
+    }
     let uses = [
         ("the fault `clock` (`skew`)", has_fault(clock::DEFINITION.name), Some(InProcess)),
         ("the fault `stall`", has_fault(super::STALL), None),

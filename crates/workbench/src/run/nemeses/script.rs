@@ -95,6 +95,8 @@ Faults
   fail syncs on n1            each fsync fails with EIO
   reset n1                    reset the TCP connections of these nodes
   reset n1 from n2            reset only those between the two groups
+  run compact on db-1         run the command `operator.compact` of the cluster
+                              file; the fault ends when the command does
   n4 joins                    add a new node to the cluster
   n2 leaves                   remove a node from the cluster permanently
   heal                        end all faults
@@ -122,7 +124,7 @@ pub(crate) fn statements(
     script: &FaultScript,
     nodes: &[NodeId],
 ) -> Result<Vec<Statement>, ScriptError> {
-    parse::statements(script.text(), nodes, &[])
+    parse::statements(script.text(), nodes, &[], None)
 }
 
 /// The statements of a plan's script.
@@ -132,7 +134,7 @@ pub(crate) fn of_plan(plan: &Plan) -> Result<Vec<Statement>, ScriptError> {
 
 /// The statements of a script that may name any host of a plan.
 pub(crate) fn in_plan(text: &str, plan: &Plan) -> Result<Vec<Statement>, ScriptError> {
-    parse::statements(text, &plan.nodes, &plan.drivers())
+    parse::statements(text, &plan.nodes, &plan.drivers(), plan.operator_commands().as_deref())
 }
 
 /// Statements as text, each with its time. Those that wait for a trigger have the time 0.
@@ -315,6 +317,7 @@ impl fmt::Display for Fault {
             }
             Self::Join(node) => write!(formatter, "{node} joins"),
             Self::Leave(node) => write!(formatter, "{node} leaves"),
+            Self::Run { command, node } => write!(formatter, "run {command} on {node}"),
         }
     }
 }

@@ -12,6 +12,7 @@ use glomers_protocol::text::excerpt;
 use glomers_world::HostIndex;
 use glomers_world::internal::stalls::{Point, Search, Site, Stall, StallId, Stalling};
 
+use super::ambush::Ambush;
 use super::fault::{Fault, Injection};
 use super::script::{Start, Statement};
 use super::{Definition, FaultContext, Nemesis, REACTION_TIME, Step, kill};
@@ -179,8 +180,8 @@ impl Nemesis {
             return random.next_length();
         }
         for schedule in &mut self.schedules {
-            if schedule.ambush.as_mut().is_some_and(super::Ambush::observe_stall) {
-                schedule.due = now + MARGIN;
+            if schedule.ambush.as_mut().is_some_and(Ambush::observe_stall) {
+                schedule.due = Some(now + MARGIN);
             }
         }
         2 * MARGIN
@@ -214,7 +215,7 @@ impl Nemesis {
         let racing = self.stalls.random.as_mut().map_or(&[][..], |it| it.targets(now, context));
         let doomed = self.schedules.iter().filter_map(|it| it.ambush.as_ref()?.awaited_stalls());
         let wanted = (racing.iter().map(|node| (node, Search::Races)))
-            .chain(doomed.flatten().map(|node| (node, Search::Effects)));
+            .chain(doomed.flat_map(|(nodes, search)| nodes.iter().map(move |node| (node, search))));
         let mut wanted: BTreeMap<HostIndex, Search> =
             wanted.filter_map(|(node, search)| Some((context.ready_host(node)?, search))).collect();
         self.stalls.searches.retain(|host, (search, _)| {

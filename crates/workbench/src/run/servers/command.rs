@@ -58,8 +58,8 @@ pub(super) fn of_host(
         let probe = address.map(|(ip, port)| SocketAddrV4::new(ip, port));
         Ok(ServerCommand { probe, ..command.of(server) })
     });
-    let tasks = definition.role_of(scope.index).tasks.iter();
-    servers.chain(tasks.map(|(name, task)| of_task(file, name, task, scope))).collect()
+    let tasks = definition.tasks_on(scope.index);
+    servers.chain(tasks.map(|(name, task)| of_task(file, &name, &task, scope))).collect()
 }
 
 /// The command of a task or a client. The file's arguments go to the one named [`RUN`].

@@ -92,6 +92,13 @@ impl Logs {
         self.0.borrow_mut().insert(node.clone(), NodeLog::default());
     }
 
+    /// Begins a new log for a task.
+    pub(super) fn forget(&self, node: &NodeId, task: &str) {
+        if let Some(log) = self.0.borrow_mut().get_mut(node) {
+            log.servers.remove(task);
+        }
+    }
+
     /// Whether the node has been started.
     pub(super) fn has(&self, node: &NodeId) -> bool {
         self.0.borrow().contains_key(node)

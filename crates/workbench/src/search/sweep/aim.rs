@@ -31,8 +31,8 @@ const MIXED: f64 = 1.0 / 3.0;
 /// has a single node, is not a consensus workload, or sets limits that faults would break.
 ///
 /// If the adversary kills a node, which it does only to nodes that sync files, unsynced data is
-/// lost. It also sets clocks back, except those of real servers, which may require synchronized
-/// clocks.
+/// lost, unless a host is `volatile`. It also sets clocks back, except those of real servers, which
+/// may require synchronized clocks.
 pub fn with_default_faults(plan: &Plan) -> Option<Plan> {
     let is_eligible = !plan.has_faults()
         && plan.nodes.len() > 1
@@ -47,9 +47,21 @@ pub fn with_default_faults(plan: &Plan) -> Option<Plan> {
     is_eligible.then(|| Plan {
         settings,
         nemesis: DEFAULT_FAULTS.map(str::to_owned).to_vec(),
-        nemesis_kill_storage: KillStorage::UnsyncedLost,
+        nemesis_kill_storage: match has_volatile_host(plan) {
+            true => KillStorage::Kept,
+            false => KillStorage::UnsyncedLost,
+        },
         ..plan.clone()
     })
+}
+
+/// Whether the kills that a sweep adds may lose unsynced data.
+pub(super) fn may_cut_power(plan: &Plan) -> bool {
+    plan.load.adds_power_failures && !has_volatile_host(plan)
+}
+
+fn has_volatile_host(plan: &Plan) -> bool {
+    plan.hosts().iter().any(|host| host.is_volatile && host.accepts("kill"))
 }
 
 pub(super) fn is_consensus(plan: &Plan) -> bool {

@@ -10,7 +10,7 @@ use glomers_protocol::text::{escape, list};
 
 use super::behavior::Features;
 use super::service::coverage::PlanCoverage;
-use super::{Coverage, Goals, SeedResult, Verdict};
+use super::{Coverage, Goals, SeedResult, Verdict, operator};
 use crate::text::count;
 use crate::verdict::{Failure, Tally, headline};
 use crate::workloads::test_program::grouped_messages;
@@ -163,12 +163,13 @@ impl Report {
             text.extend(unmet.iter().map(|goal| format!("  {}\n", escape(goal))));
             text.push('\n');
         }
-        text.extend(self.allowed_failures());
+        let (unsuccessful, commands) = operator::describe(&self.results).unzip();
+        text.extend(unsuccessful.into_iter().chain(self.allowed_failures()));
         let planned = self.plan_coverage();
         text.extend(planned.iter().filter(|_| !is_invalid).map(|coverage| format!("{coverage}\n")));
         let stalls = self.stalls();
         if !is_invalid {
-            text.extend(self.progress().into_iter().chain(stalls.clone()));
+            text.extend(self.progress().into_iter().chain(commands).chain(stalls.clone()));
         }
         // The estimate knows only messages, and nothing about the orders of threads.
         if validity == Validity::Valid

@@ -11,11 +11,11 @@ use glomers_node::Random;
 use glomers_world::{Latency, LatencyDistribution, LinkOrder};
 use serde::Serialize;
 
-use super::{aim, races};
+use super::{aim, operator, races};
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, HostKind, KillStorage, Plan, numbered_nodes};
 use crate::run::nemeses::adversary::pin_tactic;
-use crate::run::nemeses::{ADVERSARY, STALL};
+use crate::run::nemeses::{ADVERSARY, OPERATOR, STALL};
 use crate::{text, workloads};
 
 /// The options of a plan that a seed may choose. The others stay as the user set them.
@@ -79,6 +79,10 @@ pub fn vary(plan: &Plan, swarm: Swarm, seed: u64) -> (Plan, String) {
         _ => swarm,
     };
     let stream = |name: &str| Random::derive(seed, &format!("swarm {name}"));
+    // Faults that the plan does not name would break its limits.
+    varied.load.runs_commands &= !has_limits(plan);
+    varied.load.adds_faults &= !has_limits(plan);
+    let has_commands = operator::choose(&mut varied, &mut stream("operator"));
     let adds_stalls = races::choose(&mut varied, &mut stream("stalls"));
     let is_length_open = mem::take(&mut varied.load.grows_with_seed) && may_be_shortened(&varied);
     if is_length_open {
@@ -92,15 +96,26 @@ pub fn vary(plan: &Plan, swarm: Swarm, seed: u64) -> (Plan, String) {
     if has_stalls && is_length_open {
         races::shorten(&mut varied, (!swarm.rate).then_some(plan.rate_hz));
     }
-    let faults = (swarm.faults && !varied.nemesis.is_empty())
-        .then(|| vary_faults(&mut varied, &mut stream("adversary"), &mut stream("faults")));
+    let aimed = (swarm.faults && has_commands && !adds_stalls)
+        .then(|| operator::aim_faults(&mut varied, &mut stream("aimed faults")))
+        .flatten();
+    let is_aimed = aimed.is_some() && aim::is_consensus(plan);
+    let faults = aimed.or_else(|| {
+        (swarm.faults && !varied.nemesis.is_empty())
+            .then(|| vary_faults(&mut varied, &mut stream("adversary"), &mut stream("faults")))
+    });
+    (varied.load.adds_faults, varied.load.adds_power_failures) = (false, false);
+    if swarm.faults && has_commands && varied.nemesis.iter().all(|name| name == ADVERSARY) {
+        operator::choose_interval(&mut varied, &mut stream("interval"));
+    }
+    varied.nemesis.extend(has_commands.then(|| OPERATOR.to_owned()));
     if faults.is_some() || adds_stalls {
         // The options of faults that are off would be rejected.
         let is_unused = |name: &str| crate::run::registry::find_setting(name, &varied).is_err();
         varied.settings = varied.settings.clone().without(is_unused);
     }
     varied.nemesis.extend(has_stalls.then(|| STALL.to_owned()));
-    varied.load.is_aimed = swarm.clients && has_adversary(&varied);
+    varied.load.is_aimed = swarm.clients && (is_aimed || has_adversary(&varied));
     varied.load.has_bursts =
         swarm.rate && swarm.clients && !has_stalls && stream("bursts").chance(BURSTY);
     let mut choices = Vec::new();
@@ -119,6 +134,7 @@ pub fn vary(plan: &Plan, swarm: Swarm, seed: u64) -> (Plan, String) {
     }
     choices.extend(faults);
     if swarm != Swarm::NONE {
+        choices.extend(has_commands.then(|| "operator commands".to_owned()));
         choices.extend(has_stalls.then(|| "stalls of threads".to_owned()));
         varied.has_stalest_reads = seed.is_multiple_of(2) && !plan.host_kind().has_servers();
         // Maelstrom gives further clients other keys, so that no two writes meet in one node.

@@ -8,6 +8,7 @@ fn result(seed: u64, operations: u64, failure: Option<&str>) -> SeedResult {
         omission: None,
         stalls: None,
         service: None,
+        commands: Vec::new(),
         allowed_failures: Vec::new(),
         hint: None,
         symptom: None,

@@ -7,16 +7,17 @@ use glomers_protocol::NodeId;
 use glomers_world::{MAX_TCP_NODES, machine_of_client};
 use toml::de::DeTable;
 
-use super::servers::SERVER_KEYS;
+use super::servers::{SERVER_KEYS, is_plain_name};
 use super::{Reader, TASK_TIMEOUT, integer};
 use crate::plan::cluster_file::TEST;
-use crate::plan::cluster_file::definition::{Faults, Role, SETUP, Task};
+use crate::plan::cluster_file::definition::{Command, Faults, Role, SETUP, Task};
 use crate::plan::cluster_file::template::find_role;
 use crate::plan::document::{Item, Key, Mistake, entries};
 use crate::plan::name_problem;
 
 /// The keys of a role, besides those of its own server.
-const ROLE_KEYS: [&str; 7] = ["count", "needs", "restart", "setup", "faults", "volatile", "server"];
+const ROLE_KEYS: [&str; 8] =
+    ["count", "needs", "restart", "setup", "operator", "faults", "volatile", "server"];
 /// These have another meaning in logs, to the resolver, or in fault scripts.
 const RESERVED_NAMES: [&str; 6] = [TEST, SETUP, "localhost", "all", "others", "nobody"];
 /// The test needs an address too.
@@ -97,6 +98,7 @@ impl Reader<'_> {
                 "faults" => role.faults = self.faults(value)?,
                 "volatile" => role.is_volatile = self.flag(table, "volatile")? == Some(true),
                 "restart" => role.restart = self.restart(value)?,
+                "operator" => role.operator = self.operator(value)?,
                 "server" => {
                     let tables = self.table(value)?;
                     if let Some((key, _)) = tables.get_key_value(SETUP) {
@@ -118,6 +120,19 @@ impl Reader<'_> {
             }
         }
         Ok(role)
+    }
+
+    /// The keys `operator.NAME`. Each name is a word of fault scripts and of logs.
+    fn operator(&self, value: &Item<'_>) -> Result<Vec<(String, Command)>, Mistake> {
+        let expected = || self.expected(value, "named commands, as in operator.compact = \"…\"");
+        let command = |(key, value): (&Key<'_>, &Item<'_>)| {
+            if !is_plain_name(key.get_ref()) {
+                let problem = "a command's name may contain only letters, digits, `-` and `_`";
+                return Err(self.error(key.span(), problem));
+            }
+            Ok((key.get_ref().to_string(), self.command(value)?))
+        };
+        entries(value.get_ref().as_table().ok_or_else(expected)?).into_iter().map(command).collect()
     }
 
     fn restart(&self, value: &Item<'_>) -> Result<Option<Duration>, Mistake> {

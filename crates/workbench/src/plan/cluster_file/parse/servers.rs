@@ -38,8 +38,7 @@ impl Reader<'_> {
         value: &'a Item<'a>,
     ) -> Result<&'a DeTable<'a>, Mistake> {
         let name = key.get_ref();
-        let is_plain = |next: char| next.is_ascii_alphanumeric() || "-_".contains(next);
-        if name.is_empty() || !name.chars().all(is_plain) || name == RESERVED_NAME {
+        if !is_plain_name(name) || name == RESERVED_NAME {
             let problem = format!(
                 "a {kind}'s name may contain only letters, digits, `-` and `_`, and can't be \
                  `{RESERVED_NAME}`"
@@ -139,6 +138,10 @@ impl Reader<'_> {
         }
         Ok(command)
     }
+}
+
+pub(super) fn is_plain_name(name: &str) -> bool {
+    !name.is_empty() && name.chars().all(|next| next.is_ascii_alphanumeric() || "-_".contains(next))
 }
 
 /// Why a server can't have a file at this path. The servers of a node share its directory.

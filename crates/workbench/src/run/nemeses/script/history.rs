@@ -6,11 +6,11 @@ use glomers_protocol::NodeId;
 
 use super::super::fault::Fault;
 use super::super::links::{BadLinks, node_ids};
-use super::super::{Recorded, clock, find, script_of};
+use super::super::{Recorded, clock, command_entry, find, script_of};
 use super::{Start, Statement};
 use crate::plan::FaultScript;
 use crate::run::CheckedPlan;
-use crate::run::nemeses::STALL;
+use crate::run::nemeses::{OPERATOR, STALL};
 
 /// The faults in a history as a script that replays them, for a run that was killed before it could
 /// write its own. Faults that are active at the end of the history last until the time limit.
@@ -41,6 +41,12 @@ pub fn of_history(plan: &CheckedPlan, history: &[Operation]) -> FaultScript {
                 let fault = match (statement, text) {
                     (Some(statement), _) => statement.fault.clone(),
                     (None, Some(attack)) => parse_quoted(plan, attack).and_then(|it| it.fault),
+                    (None, None) if name == OPERATOR => {
+                        command_entry::parse(&result.value).map(|(command, node, _)| Fault::Run {
+                            command: command.to_owned(),
+                            node: node.into(),
+                        })
+                    }
                     (None, None) => random_fault(plan, name, &request.value, &result.value),
                 };
                 let Some(fault) = fault else { continue };
@@ -136,6 +142,7 @@ fn random_fault(plan: &CheckedPlan, name: &str, request: &Value, result: &Value)
         | Fault::Duplicate { .. }
         | Fault::Reorder { .. }
         | Fault::Stall { .. }
+        | Fault::Run { .. }
         | Fault::OneMessage { .. } => {}
     }
     Some(fault)

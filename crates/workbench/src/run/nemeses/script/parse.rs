@@ -11,17 +11,18 @@ use super::super::links::BadLinks;
 use super::super::rules::NthMessage;
 use super::words::{Word, sentences};
 use super::{ScriptError, Start, Statement, Trigger, TriggerEvent};
-use crate::plan::name_problem;
 use crate::plan::span::Span;
+use crate::plan::{OperatorCommand, name_problem};
 use crate::run::cluster::DiskFault;
 
 const FAULTS: &str = "cut, lose, slow, delay, hold, duplicate, reorder, kill, pause, skew, stall, \
-    fail, reset, `NODE joins`, `NODE leaves` or heal";
+    fail, reset, run, `NODE joins`, `NODE leaves` or heal";
 
 pub(super) fn statements(
     text: &str,
     nodes: &[NodeId],
     drivers: &[NodeId],
+    commands: Option<&[OperatorCommand]>,
 ) -> Result<Vec<Statement>, ScriptError> {
     let mut statements = Vec::new();
     let mut latest: Option<(Duration, usize)> = None;
@@ -30,7 +31,8 @@ pub(super) fn statements(
     let joining = joining(&sentences);
     for (line, words) in &sentences {
         let (first, line) = (words[0], *line);
-        let mut reader = Reader { words, next: 0, nodes: &nodes, joining: &joining, drivers };
+        let mut reader =
+            Reader { words, next: 0, nodes: &nodes, joining: &joining, drivers, commands };
         let statement = reader.statement()?;
         if let Start::At(time) = statement.start {
             if let Some((earlier, earlier_line)) = latest.filter(|(earlier, _)| time < *earlier) {
@@ -66,6 +68,8 @@ struct Reader<'a> {
     joining: &'a [NodeId],
     /// The test or the clients of a cluster file. Only triggers and faults of links may name them.
     drivers: &'a [NodeId],
+    /// The operator commands, if they are known.
+    commands: Option<&'a [OperatorCommand]>,
 }
 
 impl<'a> Reader<'a> {
@@ -94,6 +98,7 @@ impl<'a> Reader<'a> {
             let what = match fault {
                 None => "`heal` does",
                 Some(Fault::Reset { .. }) => "`reset` does",
+                Some(Fault::Run { .. }) => "`run` does",
                 Some(_) => "joining and leaving do",
             };
             return Err(after_start.error(format!("{what} not have a duration: remove `for`")));
@@ -238,8 +243,29 @@ impl<'a> Reader<'a> {
                 let peers = self.accept("from").then(|| self.peers(&nodes)).transpose()?;
                 Fault::Reset { nodes, peers }
             }
+            "run" => self.command()?,
             _ => return Err(word.expected(FAULTS)),
         }))
+    }
+
+    /// `compact on db-1`.
+    fn command(&mut self) -> Result<Fault, ScriptError> {
+        let name = self.take();
+        if matches!(name.text, "" | ",") {
+            return Err(name.expected("the name of an operator command"));
+        }
+        self.expect("on")?;
+        let (command, node) = (name.text.to_owned(), self.node()?);
+        let Some(commands) = self.commands else { return Ok(Fault::Run { command, node }) };
+        let known = commands.iter().filter(|it| it.hosts.contains(&node));
+        let known: Vec<&str> = known.map(|it| it.name.as_str()).collect();
+        if known.contains(&name.text) {
+            return Ok(Fault::Run { command, node });
+        }
+        Err(match known[..] {
+            [] => name.error(format!("{node} has no key `operator.NAME` in a cluster file")),
+            _ => name.expected(&format!("an operator command of {node} ({})", known.join(", "))),
+        })
     }
 
     /// `n1 from n2, n3`, or `n1 to n2 and n2, n3 to n1`.

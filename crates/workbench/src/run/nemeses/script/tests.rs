@@ -175,6 +175,7 @@ fn no_text_makes_the_reader_panic() {
         "\\",
         "skew",
         "reset",
+        "run",
         "é",
         "\u{feff}",
         "-1s",

@@ -28,12 +28,12 @@ pub struct Cell {
     pub seed: Option<u64>,
 }
 
-/// The tables of points, outages and overlaps. Empty unless the sweep has planned its faults.
+/// The tables of points, outages, overlaps and commands. Empty unless the faults are planned.
 pub fn grids(plan: &Plan, results: &[SeedResult]) -> Vec<Grid> {
     let Some(survey) = &plan.survey else { return Vec::new() };
-    let mut grids = ["Point", "Outage", "Overlap"]
+    let mut grids = ["Point", "Outage", "Overlap", "Operator command"]
         .map(|title| Grid { title: title.to_owned(), ..Grid::default() });
-    let [points, outages, overlaps] = &mut grids;
+    let [points, outages, overlaps, commands] = &mut grids;
     for (index, Trial { action, point, .. }) in schedule::trials(plan, survey).iter().enumerate() {
         let cell = Cell::of(index, results);
         match (action, point) {
@@ -43,6 +43,9 @@ pub fn grids(plan: &Plan, results: &[SeedResult]) -> Vec<Grid> {
                     format!("{} s", lasts.as_secs()),
                     cell,
                 );
+            }
+            (Action::Command { command, fault, .. }, _) => {
+                commands.set(command.name.clone(), format!("host {fault}"), cell);
             }
             (_, Some(point)) => points.set(point.to_string(), action.to_string(), cell),
             (_, None) => overlaps.set("the test".to_owned(), action.to_string(), cell),

@@ -117,8 +117,11 @@ impl Inquiry {
         let (plan, _) = self.plan();
         let is_missed =
             run.facts.account.omissions.iter().any(|it| matches!(it.1, Omission::NotTriggered(_)));
+        let lacks_fault =
+            plan.nemesis.iter().any(|name| run.facts.account.hits().all(|it| it.name != *name));
         if let Some(trial) = &mut self.result.trial {
             trial.is_reached = !is_missed
+                && !lacks_fault
                 && !self.steps.contains(&Step::KeepPower)
                 && !self.steps.contains(&Step::Serialize);
         }

@@ -33,6 +33,9 @@ const OUTAGES: [&[(Outage, Duration)]; 3] = [
 ];
 /// The numbers of concurrent executions.
 const OVERLAPS: [usize; 3] = [2, 3, 4];
+/// What happens to the host of an operator command. Kills have the most moments to choose from.
+const IN_COMMANDS: [Outage; 6] =
+    [Outage::Kill, Outage::Vanish, Outage::Isolate, Outage::Pause, Outage::Kill, Outage::Vanish];
 /// The trials at points outnumber the others by this much, until those run out.
 const POINTS_PER_OTHER: usize = 2;
 
@@ -80,10 +83,31 @@ pub(super) fn random_plan(plan: &Plan, survey: &Survey, seed: u64) -> Plan {
 
 pub(super) fn trials(plan: &Plan, survey: &Survey) -> Vec<Trial> {
     let (mut at_points, mut all) = (at_points(plan, survey).into_iter(), Vec::new());
+    let mut in_commands = in_commands(plan, survey).into_iter();
     for other in outages_and_overlaps(plan, survey) {
+        all.extend(in_commands.next());
         all.extend(at_points.by_ref().take(POINTS_PER_OTHER).chain([other]));
     }
-    all.into_iter().chain(at_points).collect()
+    all.into_iter().chain(in_commands).chain(at_points).collect()
+}
+
+/// Each command gets one fault before any gets the next.
+fn in_commands(plan: &Plan, survey: &Survey) -> Vec<Trial> {
+    let (hosts, commands) = (plan.hosts(), plan.operator_commands().unwrap_or_default());
+    let mut trials = Vec::new();
+    for fault in IN_COMMANDS {
+        for (index, command) in commands.iter().cloned().enumerate() {
+            let is_allowed = |host: &PlannedHost| match fault {
+                Outage::Vanish => may_lose_power(host, survey),
+                _ => host.accepts(fault.name()),
+            };
+            if hosts.iter().filter(|host| command.hosts.contains(&host.name)).any(is_allowed) {
+                let action = Action::Command { index, command, fault };
+                trials.push(Trial::new(action, None, survey.duration));
+            }
+        }
+    }
+    trials
 }
 
 /// Requests that cause a sync come first, since they change something, and second faults last.

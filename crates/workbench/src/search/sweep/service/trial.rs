@@ -8,7 +8,8 @@ use glomers_world::{Latency, LatencyDistribution};
 
 use crate::plan::service::{Point, PointKind, TestRule};
 use crate::plan::span::Span;
-use crate::plan::{FaultScript, KillStorage, Load, Plan};
+use crate::plan::{FaultScript, KillStorage, Load, OperatorCommand, Plan};
+use crate::run::nemeses::OPERATOR;
 use crate::workloads::test_program::execution;
 
 /// How long a host is down, unless the trial is an outage. Random faults last up to twice as long.
@@ -17,6 +18,8 @@ pub(super) const DOWNTIME: Duration = Duration::from_secs(1);
 const SLACK: Duration = Duration::from_secs(1);
 /// How often the executions of an overlap start together.
 const ROUNDS: usize = 3;
+/// The mean pause between two operator commands, and the mean length of their faults.
+const COMMAND_INTERVAL: Duration = Duration::from_millis(400);
 /// The time from one kill of a flapping host to the next.
 const FLAP_PERIOD_S: usize = 8;
 
@@ -44,6 +47,12 @@ pub(super) enum Action {
     },
     /// No fault, but this many concurrent executions.
     Overlap(usize),
+    /// The operator command with this index runs repeatedly, and a fault is aimed into it.
+    Command {
+        index: usize,
+        command: OperatorCommand,
+        fault: Outage,
+    },
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,6 +64,17 @@ pub(super) enum Outage {
     Isolate,
     /// A power failure, of which the peers learn only when they send something.
     Vanish,
+}
+
+impl Outage {
+    /// The name of its fault.
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Kill | Self::Flap | Self::Vanish => "kill",
+            Self::Pause => "pause",
+            Self::Isolate => "partition",
+        }
+    }
 }
 
 impl Trial {
@@ -69,6 +89,7 @@ impl Trial {
         match &self.action {
             Action::CutPower => self.point.as_ref().map(|point| &point.dest),
             Action::Outage { kind: Outage::Vanish, hosts, .. } => hosts.first(),
+            Action::Command { fault: Outage::Vanish, command, .. } => command.hosts.first(),
             _ => None,
         }
     }
@@ -80,6 +101,15 @@ impl Trial {
     /// The run, with the other options of `base`.
     pub(super) fn plan(&self, base: &Plan) -> Plan {
         let mut plan = calm(base);
+        if self.unpowered().is_some() && plan.nemesis_kill_storage == KillStorage::Kept {
+            plan.nemesis_kill_storage = KillStorage::UnsyncedLost;
+        }
+        if let Action::Command { index, fault, .. } = self.action {
+            plan.nemesis = vec![fault.name().to_owned(), OPERATOR.to_owned()];
+            (plan.nemesis_interval, plan.nemesis_delay) = (COMMAND_INTERVAL, base.nemesis_delay);
+            (plan.operations, plan.load.only_command) = (None, Some(index));
+            return plan;
+        }
         if let Action::Overlap(count) = self.action {
             let threads = (0..count).cycle().take(count * ROUNDS);
             plan.operations = Some(threads.map(execution).collect());
@@ -100,9 +130,6 @@ impl Trial {
         let window = Duration::from_secs((2 * expected + SLACK).as_secs() + 1);
         plan.time_limit = window + self.outage().unwrap_or(DOWNTIME);
         plan.test_rules.extend(self.outage().map(|_| TestRule::Outage));
-        if self.unpowered().is_some() && plan.nemesis_kill_storage == KillStorage::Kept {
-            plan.nemesis_kill_storage = KillStorage::UnsyncedLost;
-        }
         plan
     }
 
@@ -149,7 +176,7 @@ impl Trial {
                 };
                 format!("{start} for {} {fault}\n", Span(*lasts))
             }
-            (Action::Overlap(_), _) | (_, None) => String::new(),
+            (Action::Overlap(_) | Action::Command { .. }, _) | (_, None) => String::new(),
             (Action::KillSender, Some(Point { src, .. })) => {
                 format!("{start} for {downtime} kill {src}\n")
             }
@@ -208,6 +235,9 @@ impl fmt::Display for Action {
             Self::CutPower => formatter.write_str("power failure"),
             Self::LoseRequest => formatter.write_str("lost request"),
             Self::Overlap(count) => write!(formatter, "{count} concurrent executions"),
+            Self::Command { command, fault, .. } => {
+                write!(formatter, "operator command `{}`, with its host {fault}", command.name)
+            }
             Self::Outage { kind, hosts, lasts } => {
                 write!(formatter, "{} {kind} for {} s", list(hosts), lasts.as_secs())
             }
