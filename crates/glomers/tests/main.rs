@@ -10,6 +10,7 @@ mod cluster;
 mod cluster_roles;
 mod command_line;
 mod conformance;
+mod crash_tests;
 mod examples;
 mod exports;
 mod faults;

@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::support::{Ended, Sandbox, compile, has_virtual_time};
 
 const COMPACT: &str = "operator.compact = './journal_server compact'";
-const CLIENT: &str = "[client]\nrun = './set_server client {node}'";
+pub(crate) const CLIENT: &str = "[client]\nrun = './set_server client {node}'";
 /// A test that retries its add, and a check that the set has as many values as were acknowledged.
 const TEST: &str = "[test]\nrun = 'sh {here}/set.sh add'\ncheck = 'sh {here}/set.sh check'";
 const SCRIPT: &str = r#"
@@ -19,17 +19,17 @@ else
 fi
 "#;
 
-fn project() -> Option<Sandbox> {
+pub(crate) fn project() -> Option<Sandbox> {
     has_virtual_time().then(Sandbox::new).inspect(|sandbox| {
         sandbox.write("set_server.c", include_str!("nodes/set_server.c"));
         sandbox.write("journal_server.c", include_str!("nodes/journal_server.c"));
         sandbox.write("set.sh", SCRIPT);
         compile(sandbox.path(), "cc -o set_server set_server.c");
-        compile(sandbox.path(), "cc -o journal_server journal_server.c");
+        compile(sandbox.path(), "cc -pthread -o journal_server journal_server.c");
     })
 }
 
-fn describe(sandbox: &Sandbox, traits: &str, keys: &str, driver: &str) {
+pub(crate) fn describe(sandbox: &Sandbox, traits: &str, keys: &str, driver: &str) {
     let file = format!(
         "version = 2\n[host.db]\nrun = './journal_server serve'\nready.port = 7000\n\
          env.TRAITS = '{traits}'\n{keys}\n{driver}"
@@ -37,7 +37,7 @@ fn describe(sandbox: &Sandbox, traits: &str, keys: &str, driver: &str) {
     sandbox.write("set.toml", file);
 }
 
-fn sweep(sandbox: &Sandbox, options: &str) -> Ended {
+pub(crate) fn sweep(sandbox: &Sandbox, options: &str) -> Ended {
     sandbox.glomers(format!("sweep --cluster set.toml --stop-at-first {options}"))
 }
 
@@ -46,7 +46,7 @@ fn scripted(sandbox: &Sandbox, script: &str) -> Ended {
     sandbox.glomers("test --cluster set.toml -w g-set --time-limit 4 --nemesis-script faults.txt")
 }
 
-fn assert_replays_exactly(sandbox: &Sandbox, code: i32) {
+pub(crate) fn assert_replays_exactly(sandbox: &Sandbox, code: i32) {
     let hash = || {
         let run: Value = sandbox.read("run.json").parse().expect("it is JSON");
         run["trace_hash"].as_str().expect("a run has a hash").to_owned()

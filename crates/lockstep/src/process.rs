@@ -1,5 +1,6 @@
 //! The caller's handle to a supervised program.
 
+mod data_files;
 mod network;
 mod stalls;
 

@@ -4,7 +4,7 @@ pub use crate::plan::service::{Survey, TestRule};
 pub use crate::run::account::{Account, CommandTally};
 pub use crate::run::nemeses::script::length::fit_time_limit;
 pub use crate::search::experiment::run_experiment_with;
-pub use crate::search::sweep::races::has_threads;
+pub use crate::search::sweep::inspection::{Additions, has_threads, inspect};
 pub use crate::search::sweep::service::coverage::{PlanCoverage, ServiceResult};
 pub use crate::search::sweep::service::grid::{Cell, Grid, grids};
 pub use crate::search::sweep::service::schedule::default_seeds;

@@ -22,7 +22,7 @@ pub mod settings;
 pub mod span;
 mod workload_file;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use glomers_check::AvailabilityGoal;
@@ -112,6 +112,11 @@ pub struct Plan {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "is_default")]
     pub survey: Option<Survey>,
+    /// The roles whose hosts a sweep has seen keep their state in files, and whether each syncs
+    /// them. The role of a program that speaks the protocol has an empty name.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub durable_roles: BTreeMap<String, bool>,
     /// Which data in a node's storage survives a kill.
     #[serde(default)]
     pub nemesis_kill_storage: KillStorage,
@@ -202,6 +207,14 @@ pub struct Load {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "is_default")]
     pub kills_only_durable: bool,
+    /// Whether random kills also follow stalls and interrupt recoveries, and syncs fail one by one.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_crash_test: bool,
+    /// Whether a sweep gives the nodes more time before it reports that they did not recover.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "is_default")]
+    pub waits_for_recovery: bool,
     /// The index of the only command that the fault `operator` runs, modulo their number.
     #[doc(hidden)]
     #[serde(skip_serializing_if = "is_default")]
@@ -266,6 +279,7 @@ impl Plan {
             has_stalest_reads: false,
             test_rules: BTreeSet::new(),
             survey: None,
+            durable_roles: BTreeMap::new(),
             nemesis_kill_storage: KillStorage::Kept,
             operations: None,
             availability: AvailabilityGoal::None,

@@ -40,7 +40,7 @@ pub enum NoteKind {
         /// Wake-ups per second of virtual time.
         per_s: u64,
     },
-    /// The node exited after a fault had made one of its syncs fail, and was restarted.
+    /// The node exited after a fault had made one of its syncs or writes fail, and was restarted.
     ExitAfterFailedSync,
     /// The node never did what a statement of a fault script was waiting for.
     #[doc(hidden)]
@@ -89,8 +89,8 @@ impl fmt::Display for Note {
             ),
             NoteKind::ExitAfterFailedSync => write!(
                 formatter,
-                "Node {node} exited after an injected sync failure, which is allowed, and was \
-                 restarted."
+                "Node {node} exited after an injected failure of its disk, which is allowed, and \
+                 was restarted."
             ),
             NoteKind::UnmetTrigger { statement } => write!(
                 formatter,

@@ -19,8 +19,8 @@ use crate::store::run_directory::manifest::NodeProgram;
 use crate::text::{docker, shell};
 
 /// The random faults that choose nodes, besides [`LINK_FAULTS`].
-pub(super) const NODE_FAULTS: [&str; 6] =
-    ["clock", "kill", "pause", "stall", "sync-failure", "sync-stall"];
+pub(super) const NODE_FAULTS: [&str; 7] =
+    ["clock", "kill", "pause", "stall", "sync-failure", "sync-stall", "write-failure"];
 
 /// Reads a cluster file and lints it. `arguments` are for its client or test.
 pub(super) fn read(path: &Path, arguments: &[String]) -> Result<ClusterFile, CliError> {

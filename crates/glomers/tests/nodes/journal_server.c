@@ -5,6 +5,7 @@
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,48 +13,87 @@
 #include <unistd.h>
 
 static char set[1 << 16], line[64];
-static int journal;
+static int journal, checkpoint;
 
 static int has(const char *trait) {
     const char *traits = getenv("TRAITS");
     return traits && strstr(traits, trait);
 }
 
-static void sync_file(int file) {
-    if (fsync(file) != 0) exit(1);
+// Returns whether the text is stored. A server that can't go on without it exits.
+static int try_append(int file, const char *text) {
+    if (write(file, text, strlen(text)) < 0) return has("ignores-write-errors");
+    return has("never-syncs") || fsync(file) == 0;
 }
 
 static void append(int file, const char *text) {
-    if (write(file, text, strlen(text)) != (ssize_t)strlen(text)) exit(1);
-    sync_file(file);
+    if (!try_append(file, text)) exit(1);
+}
+
+static void rewrite_in_place(void) {
+    if (ftruncate(journal, 0) != 0) exit(1);
+    append(journal, set);
 }
 
 static void compact(void) {
     if (has("compacts-in-place")) {
-        if (ftruncate(journal, 0) != 0) exit(1);
-        append(journal, set);
+        rewrite_in_place();
         return;
     }
     close(journal);
     journal = open("journal.new", O_WRONLY | O_CREAT | O_TRUNC | O_APPEND, 0644);
     append(journal, set);
-    if (rename("journal.new", "journal") != 0) exit(1);
     int directory = open(".", O_RDONLY);
-    sync_file(directory);
+    if (rename("journal.new", "journal") != 0 || fsync(directory) != 0) exit(1);
     close(directory);
 }
 
-static void recover(void) {
-    journal = open("journal", O_RDWR | O_CREAT | O_APPEND, 0644);
-    if (read(journal, set, sizeof set - 1) < 0) exit(1);
-    sync_file(journal);
+// Saves the length of the set, which `add` changes before the journal.
+static void *save_checkpoints(void *unused) {
+    for (;; usleep(200000)) {
+        long length = strlen(set);
+        if (pwrite(checkpoint, &length, sizeof length, 0) < 0) exit(1);
+    }
+    return unused;
 }
 
-static void add(int number) {
-    char record[16];
+static void recover(void) {
+    long length = 0;
+    journal = open("journal", O_RDWR | O_CREAT | O_APPEND, 0644);
+    if (!has("only-logs") && read(journal, set, sizeof set - 1) < 0) exit(1);
+    if (!has("never-syncs") && fsync(journal) != 0) exit(1);
+    if (has("recovers-in-place")) rewrite_in_place();
+    if (has("recovers-slowly") && *set) sleep(30);
+    if (has("checkpoints-early")) {
+        checkpoint = open("checkpoint", O_RDWR | O_CREAT, 0644);
+        if (read(checkpoint, &length, sizeof length) > 0 && length > (long)strlen(set)) {
+            fputs("the checkpoint is beyond the journal\n", stderr);
+            exit(1);
+        }
+        pthread_create(&(pthread_t){0}, NULL, save_checkpoints, NULL);
+    }
+}
+
+// Returns whether the number may be acknowledged.
+static int add(int number) {
+    static int is_read_only;
+    if (is_read_only) return 0;
+    char *record = set + strlen(set);
     sprintf(record, ",%d", number);
-    append(journal, record);
-    strcat(set, record);
+    if (has("adds-in-place")) {
+        rewrite_in_place();
+    } else if (!try_append(journal, record)) {
+        // A zero ends the journal for the next start.
+        if (has("leaves-holes") && lseek(journal, 0, SEEK_END) == (off_t)strlen(set)) {
+            if (ftruncate(journal, strlen(set) + 1) != 0) exit(1);
+        } else if (has("turns-read-only")) {
+            is_read_only = 1;
+        } else {
+            exit(1);
+        }
+        return 0;
+    }
+    return 1;
 }
 
 static int read_line(int peer) {
@@ -81,7 +121,7 @@ int main(int count, char **arguments) {
     if (bind(own, (struct sockaddr *)&address, sizeof address) != 0 || listen(own, 64) != 0) return 1;
     for (int peer; (peer = accept(own, NULL, NULL)) >= 0; close(peer)) {
         if (!read_line(peer)) continue;
-        if (sscanf(line, "add %d", &number) == 1) add(number);
+        if (sscanf(line, "add %d", &number) == 1 && !add(number)) continue;
         if (strcmp(line, "compact") == 0) compact();
         dprintf(peer, "%s\n", strcmp(line, "read") == 0 ? set + (*set != 0) : "");
     }

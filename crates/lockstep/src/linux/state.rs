@@ -9,9 +9,11 @@
 //! - `spinning`: pauses for threads that never wait; `budget`: the limit on CPU time;
 //! - `stalls`: where threads are to be held in the middle of their work;
 //! - `streams`: standard input and output; `syncs`: the syncs in progress;
+//! - `data_files`: the reads of its own files, and the writes that a fault fails;
 //! - `go_event_loop`, `go_monitor`: save the needless turns of Go's runtime.
 
 pub(super) mod budget;
+pub(super) mod data_files;
 pub(super) mod go_event_loop;
 pub(super) mod go_monitor;
 pub(super) mod jobs;

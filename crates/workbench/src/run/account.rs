@@ -38,6 +38,9 @@ pub struct Account {
     pub(crate) is_test_isolated: bool,
     #[serde(skip)]
     pub(crate) logs: Logs,
+    /// For each host, as of the end of the run.
+    #[serde(skip)]
+    pub(crate) file_uses: Vec<FileUse>,
     /// In the run of a test program, the requests and syncs before the final operations.
     #[serde(skip)]
     pub(crate) requests: Vec<Entry>,
@@ -45,6 +48,18 @@ pub struct Account {
 
 /// The log of each host that is a process, and its length before the run.
 pub(crate) type Logs = Vec<(NodeId, PathBuf, u64)>;
+
+/// What a process has done with its directory, from the least to the most.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum FileUse {
+    #[default]
+    Nothing,
+    /// The files may be logs, or state that only a restart reads.
+    HasFiles,
+    /// It has read a file other than its configuration.
+    Reads,
+    Syncs,
+}
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct InjectedFault {
@@ -65,6 +80,7 @@ pub(crate) enum Effect {
     NoTraffic,
     NoConnection,
     NoSync,
+    NoWrite,
     /// It chose no link and no host, or only hosts that were down or starting.
     NoTarget,
 }

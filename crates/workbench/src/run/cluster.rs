@@ -1,9 +1,10 @@
 //! The hosts of a run: starts, kills and pauses them, and opens clients. `host` is a row of their
 //! table. `membership` handles joins and leaves, `machines` the hosts of a cluster file, `hardware`
-//! clocks and disks, `exits` what follows an exit, `startup` the CPU limit during a start, and
-//! `commands` the operator commands.
+//! clocks and disks, `exits` what follows an exit, `startup` the CPU limit during a start,
+//! `commands` the operator commands, and `durability` which hosts are meant to survive a kill.
 
 mod commands;
+mod durability;
 mod exits;
 mod hardware;
 mod host;
@@ -33,7 +34,7 @@ use self::membership::Changes;
 use self::startup::Startups;
 use super::account::{Logs, Restart};
 use super::servers::{Servers, require_own_directory};
-use crate::plan::{Kind, Plan};
+use crate::plan::{KillStorage, Kind, Plan};
 use crate::text::{QUOTE_CHARS, excerpt};
 use crate::workloads::SetUp;
 use crate::workloads::clients::{
@@ -124,7 +125,11 @@ pub(crate) struct Cluster {
 impl Cluster {
     pub(crate) fn new(plan: &Plan, hosting: Hosting, set_up: Option<SetUp>) -> Self {
         let seed = plan.seed;
-        let hosts = plan.hosts().into_iter().map(|it| Host::new(it, seed, Membership::Member));
+        let hosts = plan.hosts().into_iter().map(|it| Host {
+            keeps_files: plan.durable_roles.contains_key(&it.role)
+                && plan.nemesis_kill_storage == KillStorage::Kept,
+            ..Host::new(it, seed, Membership::Member)
+        });
         Self {
             seed,
             kill_loss: plan.nemesis_kill_storage.loss(),
@@ -328,20 +333,10 @@ impl Cluster {
         self.index_of(id).is_some_and(|node| self.hosts[node].state == State::Killed)
     }
 
-    /// Whether the node has synced a file, and so is meant to survive a kill.
-    pub(crate) fn has_synced(&self, world: &World, node: usize) -> bool {
-        self.hosts[node].storage.has_synced()
-            || self.running_host(world, node).is_some_and(|host| world.has_synced(host))
-    }
-
-    /// Whether the node has synced a file, or has been restarted before.
-    pub(crate) fn is_durable(&self, world: &World, node: usize) -> bool {
-        self.hosts[node].starts > 1 || self.has_synced(world, node)
-    }
-
     /// Keeps a node down until [`restart`](Self::restart). It loses its memory, and as much storage
     /// as the plan says. Returns false if it would have stayed down anyway.
     pub(crate) fn kill(&mut self, world: &mut World, node: usize) -> bool {
+        self.hosts[node].has_synced |= self.has_synced(world, node);
         match (self.running_host(world, node), self.hosts[node].state) {
             (Some(host), _) => world.kill(host),
             (None, State::RestartAt(_)) if self.revision >= 5 => {}

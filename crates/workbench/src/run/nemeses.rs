@@ -12,6 +12,7 @@ mod asymmetric;
 mod clock;
 mod command_entry;
 mod description;
+mod disk_errors;
 mod duplication;
 mod fault;
 mod flaky;
@@ -105,6 +106,7 @@ pub const MACHINE_FAULTS: &[Definition] = &[
     stall::DEFINITION,
     syncs::FAILURE,
     syncs::STALL,
+    syncs::WRITE_FAILURE,
 ];
 
 /// The shortest delay between an event and the fault that reacts to it. A script can't order a

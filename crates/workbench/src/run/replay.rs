@@ -29,6 +29,7 @@
 
 mod story;
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
@@ -106,6 +107,7 @@ impl Replay {
             nemesis: Vec::new(),
             nemesis_delay: Duration::ZERO,
             load: Load::default(),
+            durable_roles: BTreeMap::new(),
             settings: plan.settings.without(registry::is_of_fault),
             ..plan
         })?;

@@ -213,6 +213,7 @@ impl<'a> Runner<'a> {
                 .saturating_sub(self.startup_switches),
             restarts: mem::take(&mut self.cluster.restarts),
             commands: self.cluster.command_tallies(&self.world),
+            file_uses: self.cluster.file_uses(&self.world),
             logs: mem::take(&mut self.cluster.logs),
             requests: self.requests.map(RequestLog::finish).unwrap_or_default(),
             is_test_isolated: self

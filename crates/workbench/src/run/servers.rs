@@ -148,6 +148,12 @@ impl Servers {
         Some(if has_succeeded { Ok(()) } else { Err(self.logs.lines(node, task)) })
     }
 
+    /// Whether a key `files` gives a host the file at this relative path.
+    pub(crate) fn has_initial_file(&self, index: usize, path: &Path) -> bool {
+        let files = self.definition.servers_on(index).flat_map(|(.., settings)| &settings.files);
+        files.map(|(name, _)| Path::new(name)).any(|name| name == path)
+    }
+
     /// Limits the log in the report of a node's exit to the server that has ended.
     pub(crate) fn attribute(&self, exit: &mut ExitReport) {
         exit::attribute(exit, &self.logs);

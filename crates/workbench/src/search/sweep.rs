@@ -7,18 +7,22 @@
 //!   with all of them hides.
 //! - `aim`: the seeds that use the adversary, and the default faults;
 //! - `races`: the seeds that stall threads; `service`: the planned seeds of a test program;
-//! - `operator`: the seeds that run operator commands;
+//! - `operator`: the seeds that run operator commands; `crashes`: those that test the nodes' files;
+//! - `inspection`: which of those suit the nodes; `slow_recovery`: when a seed gets more time;
 //! - `behavior`: what a run did, as a set of features, and an estimate of what is still unseen;
 //! - `goals`: the nodes' assertions that must hold in at least one run;
 //! - `report`: the failures in groups, and the verdict.
 
 mod aim;
 mod behavior;
+mod crashes;
 mod goals;
+pub(crate) mod inspection;
 mod operator;
-pub(crate) mod races;
+mod races;
 mod report;
 pub(crate) mod service;
+mod slow_recovery;
 mod swarm;
 
 use std::collections::btree_map::Entry;
@@ -124,6 +128,10 @@ pub struct SeedResult {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub commands: Vec<CommandTally>,
+    /// Whether it is valid only with a longer recovery time.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub recovered_slowly: bool,
 }
 
 /// A verdict as sweeps store it.
@@ -182,6 +190,7 @@ impl SeedResult {
             .find(|it| is_undecided_test && it.remark == Some(RemarkKind::Hint));
         Self {
             service: None,
+            recovered_slowly: false,
             commands: account.commands.clone(),
             symptom: conclusion.failure.as_ref().and_then(|failure| failure.symptom.clone()),
             faults: conclusion
@@ -268,8 +277,8 @@ impl Seed {
         Ok(Self { plan: CheckedPlan::new(plan)?, variation, swarm, inquiry })
     }
 
-    /// Calls `run` until a run decides the seed, and returns that one. Only a planned sweep needs
-    /// more than one.
+    /// Calls `run` until a run decides the seed, and returns that one. Only a planned sweep and
+    /// a slow recovery need more than one.
     ///
     /// # Errors
     /// As [`Executor::run`].
@@ -279,8 +288,16 @@ impl Seed {
         run: impl Fn(&Self) -> Result<(SeedResult, T), ExecuteError>,
         conclusion: fn(&T) -> &Conclusion,
     ) -> Result<(SeedResult, T), ExecuteError> {
+        let mut has_waited = false;
         loop {
-            let (result, record) = run(&self)?;
+            let (mut result, record) = run(&self)?;
+            if self.inquiry.is_none()
+                && let Some(plan) = slow_recovery::longer_plan(&self.plan, conclusion(&record))
+            {
+                (self.plan, has_waited) = (CheckedPlan::new(plan)?, true);
+                continue;
+            }
+            result.recovered_slowly = has_waited && result.validity == Verdict::Valid;
             // The constant keeps the planner out of the playground's download.
             let Some(inquiry) = self.inquiry.as_mut().filter(|_| HAS_SUPERVISOR) else {
                 return Ok((result, record));

@@ -140,6 +140,7 @@ pub(super) fn warnings(facts: &Facts, validity: Validity, completed: u64) -> Vec
             Effect::Hit | Effect::NoTraffic => continue,
             Effect::NoConnection => "the nodes that it chose had no open connection",
             Effect::NoSync => "the nodes that it chose made no sync",
+            Effect::NoWrite => "the nodes that it chose made too few writes to their files",
             Effect::NoTarget => "it affected no node and no link",
         };
         let sentence = format!("`{name}` had no effect: {reason}.");

@@ -119,7 +119,7 @@ fn a_node_may_exit_after_a_failed_sync_but_must_not_ignore_it() {
     let script = "at 500ms for 1s fail syncs on n0; at 1.4s for 10ms kill n0";
     let exited = run("none", plan("g-set", script));
     assert_verdict(&exited, Validity::Valid);
-    assert!(warnings(&exited).contains("exited after an injected sync failure"));
+    assert!(warnings(&exited).contains("exited after an injected failure"));
     assert_verdict(&run("careless", plan("g-set", script)), Validity::Invalid);
 }
 

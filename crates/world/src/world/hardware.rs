@@ -1,5 +1,7 @@
 //! The clocks, CPUs and disks of nodes under virtual time, and their faults.
 
+use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use glomers_lockstep::{Process, Program, SyncMode};
@@ -44,6 +46,27 @@ impl World {
     /// How many of those syncs have not returned yet.
     pub fn pending_syncs(&self, host: HostIndex) -> usize {
         self.hosts[host.slot()].lockstep().map_or(0, Process::pending_syncs)
+    }
+
+    /// Makes one write of a program in lock step to its own files fail: the one at this position
+    /// from now on, counted from 1. 0 cancels that.
+    #[doc(hidden)]
+    pub fn fail_write(&mut self, host: HostIndex, position: u32) {
+        if let Some(process) = self.hosts[host.slot()].lockstep_mut() {
+            process.fail_write(position);
+        }
+    }
+
+    /// How many of its writes have failed in that way, even if it has exited since.
+    #[doc(hidden)]
+    pub fn failed_writes(&self, host: HostIndex) -> u64 {
+        self.programs.failed_writes.get(&host).copied().unwrap_or(0)
+    }
+
+    /// The files in its directory from which a running program in lock step has read data.
+    #[doc(hidden)]
+    pub fn files_read(&self, host: HostIndex) -> BTreeSet<PathBuf> {
+        self.hosts[host.slot()].lockstep().map(Process::files_read).unwrap_or_default()
     }
 
     /// Replaces [`Limits::cpu_time`](crate::Limits::cpu_time) for one program under virtual time.

@@ -1,6 +1,6 @@
 //! Nodes that are programs: their input, when the world steps them, and how they end.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
@@ -57,6 +57,8 @@ pub(crate) struct Programs {
     pub(crate) stalling: Stalling,
     /// The stalls that have begun, until the caller takes them.
     pub(crate) stalls: VecDeque<(HostIndex, Stall)>,
+    /// How many writes a fault has failed. A program may exit in the step of such a write.
+    pub(crate) failed_writes: BTreeMap<HostIndex, u64>,
     /// When nonzero, ends the steps of programs early.
     interrupt: Option<&'static AtomicUsize>,
 }
@@ -284,6 +286,9 @@ impl World {
             self.programs
                 .stalls
                 .extend(process.take_stalls().into_iter().map(|stall| (host, stall)));
+            if let count @ 1.. = process.failed_writes() {
+                self.programs.failed_writes.insert(host, count);
+            }
         }
         self.programs.has_used_network |= stepped.has_network_news().is_some();
         self.records.log(

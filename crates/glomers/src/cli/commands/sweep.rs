@@ -12,7 +12,9 @@ use clap::Args;
 use glomers_check::Mode;
 use glomers_protocol::text::{escape, escape_lines};
 use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::internal::{OpenChoices, Untested, default_seeds, has_threads, survey};
+use glomers_workbench::internal::{
+    Additions, OpenChoices, Untested, default_seeds, inspect, survey,
+};
 use glomers_workbench::plan::{KillStorage, Plan};
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::sweep::{self, Report, Results, SeedResult, Swarm, Verdict};
@@ -130,21 +132,15 @@ impl SweepArguments {
         let is_bare = !sources.has("nemesis") && !sources.has_challenge() && !plan.has_faults();
         let faulty = sweep::with_default_faults(&plan).filter(|_| is_bare && swarm.faults);
         let mut plan = faulty.unwrap_or_else(|| plan.into_plan());
-        let names_no_fault = sources.has("nemesis") && plan.nemesis.is_empty();
-        plan.load.runs_commands = plan.has_operator_commands()
-            && !(self.fixed || names_no_fault || plan.nemesis_script.is_some());
-        plan.load.adds_faults = is_bare && swarm.faults && plan.load.runs_commands;
-        plan.load.adds_power_failures = plan.load.adds_faults && may_cut_power(sources);
-        // A fixed interval between faults may not fit into a short run.
-        plan.load.grows_with_seed = swarm.faults && !sources.has("time-limit");
-        plan.load.stalls_some_seeds = !self.fixed
-            && plan.nemesis_script.is_none()
-            && (!sources.has("nemesis") || sources.is_official("nemesis"))
-            && match has_threads(&plan, &settings.executor(NonZero::new(1))) {
-                // The report says that no seed has run. A file must not get the wrong plan.
-                Err(ExecuteError::Canceled) if self.out.is_none() => false,
-                answer => answer?,
-            };
+        let additions = self.allow_additions(&mut plan, is_bare, swarm, sources);
+        match inspect(&mut plan, additions, &settings.executor(NonZero::new(1))) {
+            // The report says that no seed has run. A file must not get the wrong plan.
+            Err(ExecuteError::Canceled) if self.out.is_none() => {}
+            inspected => inspected?,
+        }
+        // The header of a file of results has the plan, so it lists only what matters.
+        plan.load.adds_faults &= plan.load.runs_commands || !plan.durable_roles.is_empty();
+        plan.load.adds_power_failures &= plan.load.adds_faults;
         let plan = CheckedPlan::new(plan)?;
         warn_about_unchecked_recovery(&plan, settings.mode);
         // A wrong shard is refused before any run.
@@ -223,7 +219,7 @@ impl SweepArguments {
         if stores_runs {
             summary.add_page(&plan, &report, &settings);
         }
-        if is_bare && plan.nodes.len() > 1 {
+        if is_bare && (plan.nodes.len() > 1 || plan.load.adds_faults) {
             self.format.print_prose(&describe_default_faults(&plan))?;
         }
         self.format.print_prose(&summary.details)?;
@@ -244,6 +240,30 @@ impl SweepArguments {
         summary.publish(self.format)?;
         executor.check()?;
         Ok(ExitStatus::of(summary.validity))
+    }
+
+    /// Lets the seeds add to the plan what the options leave open.
+    fn allow_additions(
+        &self,
+        plan: &mut Plan,
+        is_bare: bool,
+        swarm: Swarm,
+        sources: &Sources,
+    ) -> Additions {
+        let is_open = !self.fixed && plan.nemesis_script.is_none();
+        let has_limits = sources.has("availability") || sources.has("expect");
+        let names_no_fault = sources.has("nemesis") && plan.nemesis.is_empty();
+        plan.load.runs_commands = is_open && !names_no_fault && plan.has_operator_commands();
+        plan.load.adds_faults = is_bare && swarm.faults && !has_limits;
+        plan.load.adds_power_failures = may_cut_power(sources);
+        plan.load.waits_for_recovery =
+            !(self.fixed || has_limits || sources.has_challenge() || sources.has("recovery-time"));
+        // A fixed interval between faults may not fit into a short run.
+        plan.load.grows_with_seed = swarm.faults && !sources.has("time-limit");
+        Additions {
+            stalls: is_open && (!sources.has("nemesis") || sources.is_official("nemesis")),
+            crashes: is_open && swarm.faults && !has_limits && !sources.has_challenge(),
+        }
     }
 
     /// Adds what a few more runs reveal about a test program, and fits the default seeds to that.
@@ -331,22 +351,29 @@ pub(super) fn total(seeds: &[Range<u64>]) -> u64 {
 
 /// The faults of a sweep that names none, and how to add more.
 fn describe_default_faults(plan: &Plan) -> String {
+    let mut added = String::new();
+    if !plan.durable_roles.is_empty() {
+        added += "The nodes keep files, so some seeds crash them and make their disks fail.\n";
+    }
+    if plan.load.runs_commands && plan.load.adds_faults {
+        added += "Some seeds aim kills, pauses and partitions into the operator commands.\n";
+    }
     if plan.nemesis.is_empty() {
-        let faults = if plan.load.adds_faults {
-            "Faults were injected only during operator commands. To add more: --nemesis \
-             adversary,partition,loss"
-        } else if plan.load.stalls_some_seeds {
-            "The network had no faults. To add some: --nemesis adversary,partition,loss,stall"
-        } else {
-            "No faults were injected. To add some: --nemesis adversary,partition,loss"
+        let faults = match (added.is_empty(), plan.load.stalls_some_seeds) {
+            (false, _) => "To add other faults: --nemesis adversary,partition,loss,kill",
+            (_, true) => {
+                "The network had no faults. To add some: --nemesis adversary,partition,loss,stall"
+            }
+            _ => "No faults were injected. To add some: --nemesis adversary,partition,loss",
         };
-        return format!("{faults}\n\n");
+        return format!("{added}{faults}\n\n");
     }
     let clocks = if plan.host_kind().has_servers() { "" } else { ", and sets clocks back" };
     let stall = if plan.load.stalls_some_seeds { ", stall" } else { "" };
+    let durable = if plan.durable_roles.values().max() == Some(&false) { "keep" } else { "sync" };
     format!(
-        "Faults: {}{stall}.\nThe adversary also kills nodes that sync files{clocks}.\nTo choose \
-         the faults, list them after --nemesis, or use --nemesis none.\n\n",
+        "Faults: {}{stall}.\nThe adversary also kills nodes that {durable} files{clocks}.\n{added}\
+         To choose the faults, list them after --nemesis, or use --nemesis none.\n\n",
         plan.nemesis.join(", ")
     )
 }

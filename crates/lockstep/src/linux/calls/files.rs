@@ -12,6 +12,7 @@ use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::{Result, procfs, sys};
 use crate::linux::loader::filter::Condition;
 use crate::linux::models::disk::{Edit, WHOLE_FILE};
+use crate::linux::state::data_files::fails_write;
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::tree::Tree;
 use crate::outcome::Notice;
@@ -44,6 +45,9 @@ pub(super) fn write(
         _ => (None, 0),
     };
     let length = Transfer::of(request, layout)?.length as u64;
+    if length > 0 && fails_write(tree, request, status) {
+        return Err(Errno::ENOSPC.into());
+    }
     modify(tree, status, length);
     execute(tree, request, status, &Write { descriptor: request.int(0), offset, length, flags })
 }

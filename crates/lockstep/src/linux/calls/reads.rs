@@ -15,6 +15,7 @@ use crate::linux::kernel::ptrace::SignalInfo;
 use crate::linux::kernel::{procfs, sockets, sys};
 use crate::linux::models::timers::Key;
 use crate::linux::net::socket::State;
+use crate::linux::state::data_files::observe_read;
 use crate::linux::state::go_event_loop;
 use crate::linux::state::readiness::has_event;
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
@@ -47,6 +48,7 @@ pub(super) fn read(tree: &mut Tree, request: &Request, layout: Layout) -> Outcom
     if is_random_device(&status) {
         return return_random(tree, &Transfer::of(request, layout)?);
     }
+    observe_read(tree, request, &status);
     // Event, timer and signal descriptors have no type, and need room for a count or a record.
     let is_anonymous = status.st_mode & libc::S_IFMT == 0;
     let is_signal_file = is_anonymous
@@ -100,9 +102,11 @@ pub(super) fn read_signals(tree: &mut Tree, request: &mut Request, _: &Finish) -
 
 /// A positioned read never blocks, but it may read a random device.
 pub(super) fn pread(tree: &mut Tree, request: &mut Request) -> Outcome {
-    if is_random_device(&procfs::file_status(request.tid(), request.int(0))?) {
+    let status = procfs::file_status(request.tid(), request.int(0))?;
+    if is_random_device(&status) {
         return return_random(tree, &Transfer::of(request, Layout::Buffer)?);
     }
+    observe_read(tree, request, &status);
     Ok(Action::Execute)
 }
 

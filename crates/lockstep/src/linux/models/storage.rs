@@ -1,16 +1,17 @@
 //! A program's disk: how long syncs take, the faults that make them stall or fail, and what they
 //! make durable. No sync reaches a real disk.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::ops::RangeInclusive;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use nix::errno::Errno;
 
 use super::aio::{Completion, Contexts};
 use super::disk::{Disk, Flush, Scope};
-use super::machine::inodes::Inodes;
+use super::machine::inodes::{FileKey, Inodes};
 use super::rng::{Rng, Stream};
 use crate::linux::kernel::Id;
 use crate::linux::kernel::call::failure;
@@ -27,6 +28,7 @@ pub(crate) struct Storage {
     /// Whether it has a shared mapping of a file that it could make writable later.
     pub(crate) has_protected_mappings: bool,
     pub(crate) aio: Contexts,
+    pub(crate) data_files: DataFiles,
     /// The durable state of the files, if the caller asked to track it and that has not failed.
     disk: Option<Disk>,
     /// The files of a machine that has ended, some of which a power failure may bring back.
@@ -38,6 +40,15 @@ pub(crate) struct Storage {
     latency: RangeInclusive<Duration>,
     seed: u64,
     rng: Rng,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct DataFiles {
+    /// The real paths of the files on the disk from which the program has read.
+    pub(crate) read: BTreeMap<FileKey, PathBuf>,
+    /// The position of the write that will fail, from 1. 0 if none will.
+    pub(crate) failing_write: u32,
+    pub(crate) failed_writes: u64,
 }
 
 /// Where the result of a sync goes.
@@ -70,6 +81,7 @@ impl Storage {
             has_synchronous_files: false,
             has_protected_mappings: false,
             aio: Contexts::default(),
+            data_files: DataFiles::default(),
             disk: scratch.map(|scratch| Disk::new(&directories, scratch)).transpose()?,
             last_inodes: None,
             error: None,

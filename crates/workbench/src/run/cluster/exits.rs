@@ -32,8 +32,8 @@ impl Cluster {
         if host.process == Some(exit.host) {
             host.state = State::Down;
         }
-        // Exiting is a correct response to a failed sync.
-        if host.disk_state.has_failed_sync {
+        // Exiting is a correct response to a failed sync or write.
+        if host.disk_state.has_failed_call {
             world.add_note(exit.host, NoteKind::ExitAfterFailedSync);
             self.restart(world, index);
             return None;

@@ -63,44 +63,58 @@ impl Cluster {
     pub(crate) fn break_disk(&mut self, world: &mut World, node: usize, fault: DiskFault) {
         let pending = self.hosts[node].process.map_or(0, |host| world.pending_syncs(host));
         // A stall also holds up the syncs in progress.
-        let unaffected = self.sync_count(world, node)
+        let unaffected = self.call_count(world, node, fault)
             - if fault == DiskFault::Stall { pending as u64 } else { 0 };
-        if self.unaffected_syncs(node, fault).is_none() {
+        if self.unaffected_calls(node, fault).is_none() {
             self.hosts[node].disk_state.faults.push((fault, unaffected));
             self.update_disk(world, node);
+            if let (DiskFault::Write(position), Some(host)) = (fault, self.hosts[node].process) {
+                world.fail_write(host, position);
+            }
         }
     }
 
-    /// Whether an active fault of a node's disk has affected a sync. `None` if it is not active.
-    pub(crate) fn has_hit_sync(
+    /// The count of the calls by which a fault's hits are noticed.
+    fn call_count(&self, world: &World, node: usize, fault: DiskFault) -> u64 {
+        match (fault, self.hosts[node].process) {
+            (DiskFault::Write(_), process) => process.map_or(0, |host| world.failed_writes(host)),
+            _ => self.sync_count(world, node),
+        }
+    }
+
+    /// Whether an active fault of a node's disk has affected a call. `None` if it is not active.
+    pub(crate) fn has_hit_call(
         &self,
         world: &World,
         node: usize,
         fault: DiskFault,
     ) -> Option<bool> {
-        let unaffected = self.unaffected_syncs(node, fault)?;
-        Some(self.sync_count(world, node) > unaffected)
+        let unaffected = self.unaffected_calls(node, fault)?;
+        Some(self.call_count(world, node, fault) > unaffected)
     }
 
     /// Ends a fault of a node's disk.
     pub(crate) fn repair_disk(&mut self, world: &mut World, node: usize, fault: DiskFault) {
         self.hosts[node].disk_state.faults.retain(|(active, _)| *active != fault);
         self.update_disk(world, node);
+        if let (DiskFault::Write(_), Some(host)) = (fault, self.hosts[node].process) {
+            world.fail_write(host, 0);
+        }
     }
 
-    /// Records which nodes have had a sync stall or fail. Call it after each turn.
+    /// Records which nodes have had a call stall or fail. Call it after each turn.
     pub(crate) fn observe_disks(&mut self, world: &World) {
         for node in 0..self.hosts.len() {
-            for fault in [DiskFault::Stall, DiskFault::Failure] {
-                if self.has_hit_sync(world, node, fault) == Some(true) {
+            for (fault, _) in self.hosts[node].disk_state.faults.clone() {
+                if self.has_hit_call(world, node, fault) == Some(true) {
                     self.hosts[node].disk_hits += 1;
-                    self.hosts[node].disk_state.has_failed_sync |= fault == DiskFault::Failure;
+                    self.hosts[node].disk_state.has_failed_call |= fault != DiskFault::Stall;
                 }
             }
         }
     }
 
-    /// A number that grows while a fault of a node's disk affects a sync. It outlasts restarts.
+    /// A number that grows while a fault of a node's disk affects a call. It outlasts restarts.
     pub(crate) fn disk_hits(&self, node: usize) -> u64 {
         self.hosts[node].disk_hits
     }
@@ -112,13 +126,13 @@ impl Cluster {
         server.storage.fail_syncs(false);
     }
 
-    fn unaffected_syncs(&self, node: usize, fault: DiskFault) -> Option<u64> {
+    fn unaffected_calls(&self, node: usize, fault: DiskFault) -> Option<u64> {
         let mut faults = self.hosts[node].disk_state.faults.iter();
         faults.find(|(active, _)| *active == fault).map(|&(_, count)| count)
     }
 
     fn update_disk(&mut self, world: &mut World, node: usize) {
-        let is_active = |fault| self.unaffected_syncs(node, fault).is_some();
+        let is_active = |fault| self.unaffected_calls(node, fault).is_some();
         let mode = match [DiskFault::Stall, DiskFault::Failure].map(is_active) {
             [true, _] => SyncMode::Stalled,
             [_, true] => SyncMode::Failing,

@@ -41,14 +41,16 @@ pub(crate) enum DiskFault {
     Stall,
     /// Syncs fail.
     Failure,
+    /// The write at this position fails, counted from 1.
+    Write(u32),
 }
 
 /// The faults of a node's disk. They end with the node's process.
 #[derive(Debug, Default)]
 pub(super) struct DiskState {
-    /// The active faults, each with the number of syncs that it had no effect on.
+    /// The active faults, each with the number of calls that it had no effect on.
     pub(super) faults: Vec<(DiskFault, u64)>,
-    pub(super) has_failed_sync: bool,
+    pub(super) has_failed_call: bool,
 }
 
 pub(super) struct Host {
@@ -76,7 +78,11 @@ pub(super) struct Host {
     /// How far its time of day is ahead of the true one.
     pub(super) clock_offset_ns: i64,
     pub(super) disk_state: DiskState,
-    /// Grows while a fault of its disk affects a sync.
+    /// Whether a process that was killed had synced a file.
+    pub(super) has_synced: bool,
+    /// Whether it is known to keep its state in files, which a kill leaves as they are.
+    pub(super) keeps_files: bool,
+    /// Grows while a fault of its disk affects a call.
     pub(super) disk_hits: u64,
 }
 
@@ -100,6 +106,8 @@ impl Host {
             storage: Storage::in_memory(),
             clock_offset_ns: 0,
             disk_state: DiskState::default(),
+            has_synced: false,
+            keeps_files: false,
             disk_hits: 0,
         }
     }

@@ -3,7 +3,7 @@
 //! A sync or a reply takes a few milliseconds, and the code between two calls takes no time, so a
 //! fault at a random time rarely or never hits one. Most kills therefore wait for a sync or a call,
 //! and most resets and some pauses for a reply in flight. Faults also wait for a moment within an
-//! operator command.
+//! operator command or a recovery.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -25,6 +25,13 @@ const LONGEST_WAIT: Duration = Duration::from_secs(1);
 /// The most replies that a fault lets pass. Otherwise it would always hit the first reply of an
 /// exchange, such as a handshake, and never the last, such as that to a commit.
 const MAX_SKIPPED: u64 = 32;
+/// In a crash test, the fraction of kills that follow a long stall, and its greatest length. That
+/// outlasts the period of a background commit, while the other threads keep replying.
+const AFTER_STALL: f64 = 0.4;
+const LONGEST_STALL: Duration = Duration::from_millis(400);
+/// A recorded statement begins up to this long before its stall, and a kill follows at least this
+/// long after. Both then still fit if a shrink makes the request arrive a little earlier or later.
+pub(super) const MARGIN: Duration = Duration::from_millis(1);
 
 pub(super) struct Ambush {
     random: Random,
@@ -36,6 +43,7 @@ pub(super) struct Ambush {
     waiting: Option<(Generated, Moment)>,
     /// Whether a kill may wait for a call.
     awaits_calls: bool,
+    is_crash_test: bool,
 }
 
 /// A message with `in_reply_to`, a write by the side that accepted a connection, or anything that
@@ -52,8 +60,8 @@ enum Moment {
     Syncing,
     /// A target has a sync in progress, and has just replied to a client.
     Replied,
-    /// A thread of a target has stalled before a call that this search has chosen.
-    BeforeCall(Search),
+    /// A thread of a target has been stalled for this long, before a call that this search chose.
+    BeforeCall(Search, Duration),
     /// A reply to a client or to a node is in flight, after `skip` others that the fault would hit.
     InFlight { is_to_client: bool, skip: u64 },
     /// The moment has come, or depends only on the time.
@@ -79,6 +87,7 @@ impl Ambush {
             to_clients: 0,
             waiting: None,
             awaits_calls: HAS_SUPERVISOR && plan.revision >= 5,
+            is_crash_test: plan.load.is_crash_test,
         })
     }
 
@@ -94,11 +103,15 @@ impl Ambush {
             context.world.find(node).is_some_and(|host| context.world.sync_count(host) > 0)
         };
         let moment = match (&generated.fault, self.random.below(4)) {
+            (Fault::Kill(_), _) if self.is_crash_test && self.random.chance(AFTER_STALL) => {
+                let search = Search::Changes { skip: self.random.below(6) as u32 };
+                Moment::BeforeCall(search, MARGIN + LONGEST_STALL.mul_f64(self.random.f64()))
+            }
             (Fault::Kill(nodes), _)
                 if self.awaits_calls
                     && self.random.chance(if nodes.iter().any(has_synced) { 0.3 } else { 0.6 }) =>
             {
-                Moment::BeforeCall(Search::Effects)
+                Moment::BeforeCall(Search::Effects, MARGIN)
             }
             (Fault::Kill(nodes), 1) if nodes.iter().any(has_synced) => Moment::Syncing,
             (Fault::Kill(nodes), 2..) if nodes.iter().any(has_synced) => Moment::Replied,
@@ -124,9 +137,10 @@ impl Ambush {
         let (whole, share) = (length + aftermath, self.random.f64());
         let (moment, wait) = match (&generated.fault, self.random.below(8)) {
             (Fault::Kill(_), 3..) if self.awaits_calls => {
-                let bound = 4 << self.random.below(3);
+                let bound = 4 << self.random.below(4);
                 let search = Search::Changes { skip: self.random.below(bound) as u32 };
-                (Moment::BeforeCall(search), whole)
+                let stall = if self.random.chance(AFTER_STALL / 2.0) { share } else { 0.0 };
+                (Moment::BeforeCall(search, MARGIN + LONGEST_STALL.mul_f64(stall)), whole)
             }
             (Fault::Kill(_), 2) => (Moment::Syncing, whole),
             (_, choice) if choice % 2 == 0 => (Moment::Arrived, length.mul_f64(share)),
@@ -157,7 +171,7 @@ impl Ambush {
                 *skip = skip.saturating_sub(count);
                 has_come
             }
-            Moment::BeforeCall(_) | Moment::Arrived => false,
+            Moment::BeforeCall(..) | Moment::Arrived => false,
         };
         if has_come {
             *moment = Moment::Arrived;
@@ -168,17 +182,19 @@ impl Ambush {
     /// The nodes whose kill waits until one of them stalls before a call, and the search for it.
     pub(super) fn awaited_stalls(&self) -> Option<(&[NodeId], Search)> {
         match &self.waiting {
-            Some((Generated { fault: Fault::Kill(nodes), .. }, Moment::BeforeCall(search))) => {
+            Some((Generated { fault: Fault::Kill(nodes), .. }, Moment::BeforeCall(search, _))) => {
                 Some((nodes, *search))
             }
             _ => None,
         }
     }
 
-    /// Whether the held fault was waiting for such a stall.
-    pub(super) fn observe_stall(&mut self) -> bool {
-        let waiting = self.waiting.as_mut().filter(|(_, it)| matches!(it, Moment::BeforeCall(_)));
-        waiting.map(|(_, moment)| *moment = Moment::Arrived).is_some()
+    /// If the held fault was waiting for such a stall, how long after its start the fault is due.
+    pub(super) fn observe_stall(&mut self) -> Option<Duration> {
+        let (_, moment) = self.waiting.as_mut()?;
+        let Moment::BeforeCall(_, delay) = *moment else { return None };
+        *moment = Moment::Arrived;
+        Some(delay)
     }
 
     /// Takes the held fault, if there is one.

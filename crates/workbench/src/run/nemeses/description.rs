@@ -63,6 +63,7 @@ pub fn describe(operation: &Operation) -> Option<String> {
         "stop-reordering" => "message reordering ends",
         "stop-clock" => "the clocks are correct again",
         "stop-sync-stall" | "stop-sync-failure" => "syncs work again",
+        "stop-write-failure" => "writes work again",
         "stop-reset" => "new connections are possible",
         _ => return None,
     };

@@ -46,7 +46,7 @@ pub(crate) enum Fault {
     OneMessage { message: NthMessage, delay: Option<Duration> },
     /// The time of day of these nodes is ahead, or behind if the offset is negative.
     Skew { nodes: Vec<NodeId>, offset_ns: i64 },
-    /// The syncs of these nodes stall or fail.
+    /// The syncs of these nodes stall or fail, or one write of each fails.
     Disk(DiskFault, Vec<NodeId>),
     /// The TCP connections of these nodes are reset: those with `peers`, or else all.
     Reset { nodes: Vec<NodeId>, peers: Option<Vec<NodeId>> },
@@ -80,6 +80,7 @@ impl Fault {
             Self::Skew { .. } => "clock",
             Self::Disk(DiskFault::Stall, _) => "sync-stall",
             Self::Disk(DiskFault::Failure, _) => "sync-failure",
+            Self::Disk(DiskFault::Write(_), _) => "write-failure",
             Self::Reset { .. } => "reset",
             Self::Kill(_) => "kill",
             Self::Pause(_) => "pause",
@@ -184,8 +185,12 @@ impl Fault {
                 (Some(Box::new(label)), skew(context, nodes, *offset_ns, "skewed"))
             }
             Self::Disk(fault, nodes) => {
-                let verb = if *fault == DiskFault::Stall { "stall" } else { "fail" };
-                let label = Label(format!("syncs {verb} on {}", listed(nodes)));
+                let what = match fault {
+                    DiskFault::Stall => "syncs stall",
+                    DiskFault::Failure => "syncs fail",
+                    DiskFault::Write(_) => "one write fails",
+                };
+                let label = Label(format!("{what} on {}", listed(nodes)));
                 let result = each_node(context, nodes, |it, node| break_disk(it, node, *fault));
                 (Some(Box::new(label)), result)
             }
@@ -235,7 +240,9 @@ impl Fault {
             | Self::Reorder { .. }
             | Self::OneMessage { .. } => Some(Effect::NoTraffic),
             Self::Reset { nodes, .. } => nodes.first().map(|_| Effect::NoConnection),
-            Self::Disk(_, nodes) => (self.spared(context) != *nodes).then_some(Effect::NoSync),
+            Self::Disk(_, nodes) if self.spared(context) == *nodes => None,
+            Self::Disk(DiskFault::Write(_), _) => Some(Effect::NoWrite),
+            Self::Disk(..) => Some(Effect::NoSync),
             Self::Pause(nodes) => (self.spared(context) != *nodes).then_some(Effect::Hit),
             Self::Skew { nodes, .. } => nodes.first().map(|_| Effect::Hit),
             Self::Join(node) | Self::Leave(node) => {
@@ -258,7 +265,7 @@ impl Fault {
         let FaultContext { world, cluster } = context;
         let (Self::Pause(nodes) | Self::Disk(_, nodes)) = self else { return Vec::new() };
         let is_affected = |node| match self {
-            Self::Disk(fault, _) => cluster.has_hit_sync(world, node, *fault).is_some(),
+            Self::Disk(fault, _) => cluster.has_hit_call(world, node, *fault).is_some(),
             _ => cluster.is_paused(world, node),
         };
         nodes.iter().filter(|it| !cluster.index_of(it).is_some_and(is_affected)).cloned().collect()
@@ -459,7 +466,7 @@ fn repair_disks(
     for node in nodes {
         let Some(index) = cluster.index_of(node) else { continue };
         // It is not known for a node that has ended since.
-        is_idle &= cluster.has_hit_sync(world, index, fault) == Some(false);
+        is_idle &= cluster.has_hit_call(world, index, fault) == Some(false);
         if free.contains(node) {
             cluster.repair_disk(world, index, fault);
         }

@@ -85,7 +85,8 @@ impl Nemesis {
             && operator.random.chance(DISTURBED)
             && let Some(index) = operator.random.choose(&idle)
         {
-            self.schedules[*index].aim_at(&node, (duration, AFTERMATH), now, context);
+            let hosts = std::slice::from_ref(&node);
+            self.schedules[*index].aim_at(hosts, (duration, AFTERMATH), now, context);
         }
         let fault = Fault::Run { command, node };
         Some(self.begin(DEFINITION.name, fault, Value::keyword("run"), now, context).1)

@@ -49,6 +49,7 @@ pub(crate) fn check(plan: &CheckedPlan, nodes: NodeKind) -> Result<(), PlanError
             has_fault(syncs::FAILURE.name),
             Some(InProcess),
         ),
+        ("the fault `write-failure` (`fail write`)", has_fault(syncs::WRITE_FAILURE.name), None),
         ("`when NODE syncs`", has_trigger(|it| *it == TriggerEvent::Sync), Some(InProcess)),
         ("`when NODE logs`", has_trigger(|it| matches!(it, TriggerEvent::Log(_))), Some(InPage)),
     ];

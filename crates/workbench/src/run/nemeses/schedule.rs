@@ -7,32 +7,48 @@ use glomers_protocol::NodeId;
 use glomers_world::World;
 
 use super::ambush::Ambush;
+use super::disk_errors::DiskErrors;
 use super::fault::Fault;
 use super::links::BadLinks;
 use super::targets::Target;
 use super::{
     AIMED_AT_COMMANDS, Definition, FaultContext, Generated, Generator, InjectionId, Nemesis,
-    OPERATOR, REACTION_TIME, Step,
+    OPERATOR, REACTION_TIME, Step, syncs,
 };
 use crate::plan::Plan;
+use crate::run::account::Effect;
 use crate::run::cluster::NodeKind;
 
-/// The probability that a fault which is aimed into a command chooses the command's host.
-const ON_HOST: f64 = 0.75;
+/// The probability that a fault which is aimed into the work of some hosts chooses those hosts.
+const ON_HOSTS: f64 = 0.75;
+/// In a crash test, the fraction of restarts that another kill interrupts.
+const INTERRUPTED: f64 = 0.5;
+/// About how long a host reads and repairs its files, and how long it then catches up.
+const RECOVERY: (Duration, Duration) = (Duration::from_millis(50), Duration::from_millis(1_500));
 
 /// A random fault, which alternately starts and ends.
 pub(super) struct Schedule {
     name: &'static str,
     generate: Generator,
     random: Random,
-    /// `None` while it waits for an operator command.
+    /// `None` while it waits for an operator command, and once it is over.
     pub(super) due: Option<Time>,
     active: Option<InjectionId>,
     /// Chooses the exact moment of a kill, a pause or a reset.
     pub(super) ambush: Option<Ambush>,
-    /// If it begins only in operator commands, the probability that it chooses their host.
-    on_host: Option<f64>,
+    pace: Pace,
+    /// The probability that an aimed fault chooses the hosts at whose work it is aimed.
+    on_hosts: f64,
     kills_only_durable: bool,
+}
+
+enum Pace {
+    /// Faults and pauses have the same mean length.
+    Even,
+    /// Faults are shorter, and some kills interrupt the recovery from the previous one.
+    CrashTest,
+    InCommands,
+    DiskErrors(DiskErrors),
 }
 
 impl Schedule {
@@ -44,75 +60,135 @@ impl Schedule {
         nodes: NodeKind,
     ) -> Option<Self> {
         let Definition { name, settings, build, .. } = *definition;
-        let is_aimed = plan.has_fault(OPERATOR) && AIMED_AT_COMMANDS.contains(&name);
-        let has_targets = plan.settings.names().any(|set| settings.iter().any(|it| it.name == set));
-        let on_host = match (plan.load.is_planned, has_targets) {
-            (true, _) => 1.0,
-            (_, true) => 0.0,
-            _ => ON_HOST,
+        let pace = if plan.has_fault(OPERATOR) && AIMED_AT_COMMANDS.contains(&name) {
+            Pace::InCommands
+        } else if name == syncs::WRITE_FAILURE.name
+            || name == syncs::FAILURE.name && plan.load.is_crash_test
+        {
+            Pace::DiskErrors(DiskErrors::new(plan))
+        } else if plan.load.is_crash_test {
+            Pace::CrashTest
+        } else {
+            Pace::Even
         };
+        let start = Time::ZERO + plan.nemesis_delay;
+        let has_targets = plan.settings.names().any(|set| settings.iter().any(|it| it.name == set));
         Some(Self {
             name,
             generate: build?(&plan.settings),
             random: Random::derive(plan.seed, &format!("nemesis {name}")),
-            due: (!is_aimed).then(|| Time::ZERO + plan.nemesis_delay),
+            due: match pace {
+                Pace::Even | Pace::DiskErrors(_) => Some(start),
+                // A crash needs data to lose.
+                Pace::CrashTest => Some(start + plan.nemesis_interval),
+                Pace::InCommands => None,
+            },
             active: None,
             ambush: (nodes == NodeKind::Supervised)
                 .then(|| Ambush::of(name, plan, world))
                 .flatten(),
-            on_host: is_aimed.then_some(on_host),
+            pace,
+            on_hosts: match (plan.load.is_planned, has_targets) {
+                (true, _) => 1.0,
+                (_, true) => 0.0,
+                _ => ON_HOSTS,
+            },
             kills_only_durable: plan.load.kills_only_durable,
         })
     }
 
     pub(super) fn awaits_command(&self) -> bool {
-        self.due.is_none()
+        matches!(self.pace, Pace::InCommands) && self.due.is_none()
     }
 
-    /// Plans the fault for a command that begins now. `lengths` are those of the command and of its
-    /// aftermath.
+    /// Plans the fault for some work that these hosts begin now. `lengths` are those of the work
+    /// and of its aftermath.
     pub(super) fn aim_at(
         &mut self,
-        host: &NodeId,
+        hosts: &[NodeId],
         lengths: (Duration, Duration),
         now: Time,
         context: &FaultContext<'_>,
     ) {
         let targets = context.cluster.targets(self.name);
         let mut generated = (self.generate)(&targets, &mut self.random);
-        if self.random.chance(self.on_host.unwrap_or_default()) && targets.contains(host) {
-            let host = vec![host.clone()];
+        if self.random.chance(self.on_hosts) && hosts.iter().all(|host| targets.contains(host)) {
             let fault = match generated.fault {
-                Fault::Kill(_) => Fault::Kill(host),
-                Fault::Pause(_) => Fault::Pause(host),
-                _ => Fault::Cut(BadLinks::between(&host, &targets)),
+                Fault::Kill(_) => Fault::Kill(hosts.to_vec()),
+                Fault::Pause(_) => Fault::Pause(hosts.to_vec()),
+                _ => Fault::Cut(BadLinks::between(hosts, &targets)),
             };
-            generated = Generated { fault, request: Target::One.to_value() };
+            generated = Generated { fault, request: Target::Some.to_value() };
         }
-        if let Some((generated, ambush)) = self.permit(generated, context).zip(self.ambush.as_mut())
+        if self.permit(&mut generated.fault, context)
+            && let Some(ambush) = &mut self.ambush
         {
             self.due = Some(now + ambush.hold_within(generated, lengths));
         }
     }
 
-    /// Removes the nodes that must not be killed. `None` if no other is left.
-    fn permit(&self, mut generated: Generated, context: &FaultContext<'_>) -> Option<Generated> {
+    /// Removes the nodes that must not be killed, which a disk error may do too. Returns whether
+    /// the fault is still needed.
+    fn permit(&self, fault: &mut Fault, context: &FaultContext<'_>) -> bool {
         let FaultContext { world, cluster } = context;
-        if let (Fault::Kill(nodes), true) = (&mut generated.fault, self.kills_only_durable) {
-            nodes.retain(|it| cluster.index_of(it).is_some_and(|it| cluster.is_durable(world, it)));
-            nodes.first()?;
+        match fault {
+            Fault::Kill(nodes) | Fault::Disk(_, nodes) if self.kills_only_durable => {
+                let is_durable = |index| cluster.was_ever_durable(world, index);
+                nodes.retain(|node| cluster.index_of(node).is_some_and(is_durable));
+                !nodes.is_empty()
+            }
+            _ => true,
         }
-        Some(generated)
     }
 
-    /// The fault that begins now. `None` if it is postponed.
-    fn next_fault(&mut self, now: Time, context: &FaultContext<'_>) -> Option<Generated> {
+    /// The fault that begins now. If there is none, the schedule is due later or never.
+    fn next_fault(
+        &mut self,
+        now: Time,
+        mean_pause: Duration,
+        context: &FaultContext<'_>,
+    ) -> Option<Generated> {
         if let Some(held) = self.ambush.as_mut().and_then(Ambush::release) {
             return Some(held);
         }
-        let generated = (self.generate)(&context.cluster.targets(self.name), &mut self.random);
+        let mut generated = (self.generate)(&context.cluster.targets(self.name), &mut self.random);
+        let is_permitted = self.permit(&mut generated.fault, context);
+        if let Pace::DiskErrors(errors) = &mut self.pace {
+            self.due = None;
+            return errors.next(generated, &context.cluster.targets("kill"), now, &mut self.random);
+        }
+        if !is_permitted {
+            self.due = Some(now + mean_pause / 4 + REACTION_TIME);
+            return None;
+        }
         let Some(ambush) = &mut self.ambush else { return Some(generated) };
         ambush.hold(generated, now, context).map(|latest| self.due = Some(latest)).err()
+    }
+
+    /// Plans what follows the start or the end of a fault.
+    fn advance(
+        &mut self,
+        fault: Option<&Fault>,
+        now: Time,
+        mean_pause: Duration,
+        context: &FaultContext<'_>,
+    ) {
+        let (share, is_active) = (self.random.f64(), self.active.is_some());
+        let pause = match (&self.pace, is_active) {
+            (Pace::InCommands, false) => None,
+            (Pace::CrashTest, true) => Some(mean_pause.mul_f64(share * share)),
+            (Pace::DiskErrors(_), _) => {
+                Some(DiskErrors::pause(fault.filter(|_| is_active), &mut self.random))
+            }
+            _ => Some(mean_pause.mul_f64(share * 2.0)),
+        };
+        self.due = pause.map(|pause| now + pause);
+        if let (Pace::CrashTest, Some(Fault::Kill(restarted)), false) =
+            (&self.pace, fault, is_active)
+            && self.random.chance(INTERRUPTED)
+        {
+            self.aim_at(restarted, RECOVERY, now, context);
+        }
     }
 }
 
@@ -123,9 +199,16 @@ impl Nemesis {
         now: Time,
         context: &mut FaultContext<'_>,
     ) -> Option<Step> {
-        for Schedule { ambush, due, .. } in &mut self.schedules {
+        for Schedule { ambush, due, pace, active, .. } in &mut self.schedules {
             if ambush.as_mut().is_some_and(|ambush| ambush.observe(context.world)) {
                 *due = Some(now + REACTION_TIME);
+            }
+            if let Pace::DiskErrors(errors) = pace
+                && let Some((_, injection)) = self.active.iter().find(|it| Some(it.0) == *active)
+                && injection.effect(context) == Effect::Hit
+                && errors.observe_hit(&injection.fault)
+            {
+                *due = due.map(|due| due.min(now + REACTION_TIME));
             }
         }
         let is_due = |schedule: &Schedule| schedule.due.is_some_and(|due| due <= now);
@@ -145,29 +228,26 @@ impl Nemesis {
         context: &mut FaultContext<'_>,
     ) -> Option<Step> {
         let schedule = &mut self.schedules[index];
-        let active =
-            schedule.active.and_then(|id| self.active.iter().find(|(other, _)| *other == id));
-        let step = match active {
-            Some((_, injection)) if !injection.fault.has_duration() => None,
-            Some((id, _)) => {
-                schedule.active = None;
-                let id = *id;
-                self.end(id, now, context)
+        let begun = schedule.active.take();
+        let (id, step) = match self.active.iter().find(|(id, _)| Some(*id) == begun) {
+            Some((_, injection)) if !injection.fault.has_duration() => {
+                schedule.active = begun;
+                (None, None)
             }
+            Some(&(id, _)) => (begun, self.end(id, now, context)),
             // A script has healed it.
-            None if schedule.on_host.is_some() && schedule.active.take().is_some() => None,
+            None if begun.is_some() && matches!(schedule.pace, Pace::InCommands) => (None, None),
             None => {
-                let Generated { fault, request } = schedule.next_fault(now, context)?;
-                let name = schedule.name;
+                let Generated { fault, request } =
+                    schedule.next_fault(now, self.mean_pause, context)?;
+                let name = if let Fault::Kill(_) = fault { fault.name() } else { schedule.name };
                 let (id, step) = self.begin(name, fault, request, now, context);
                 self.schedules[index].active = Some(id);
-                Some(step)
+                (Some(id), Some(step))
             }
         };
-        let schedule = &mut self.schedules[index];
-        let pause = self.mean_pause.mul_f64(schedule.random.f64() * 2.0);
-        let awaits_command = schedule.on_host.is_some() && schedule.active.is_none();
-        schedule.due = (!awaits_command).then(|| now + pause);
+        let fault = id.map(|id| &self.record[id.0].fault);
+        self.schedules[index].advance(fault, now, self.mean_pause, context);
         step
     }
 }

@@ -93,6 +93,8 @@ Faults
                               the first store of the function that it calls.
   stall syncs on n1           no fsync returns until the fault ends
   fail syncs on n1            each fsync fails with EIO
+  fail write 2 on n1          the second write to the node's files during the
+                              fault fails with ENOSPC
   reset n1                    reset the TCP connections of these nodes
   reset n1 from n2            reset only those between the two groups
   run compact on db-1         run the command `operator.compact` of the cluster
@@ -298,6 +300,9 @@ impl fmt::Display for Fault {
             }
             Self::Disk(DiskFault::Failure, nodes) => {
                 write!(formatter, "fail syncs on {}", list(nodes))
+            }
+            Self::Disk(DiskFault::Write(position), nodes) => {
+                write!(formatter, "fail write {position} on {}", list(nodes))
             }
             Self::Reset { nodes, peers: None } => write!(formatter, "reset {}", list(nodes)),
             Self::Reset { nodes, peers: Some(peers) } => {

@@ -12,7 +12,7 @@ use glomers_protocol::text::excerpt;
 use glomers_world::HostIndex;
 use glomers_world::internal::stalls::{Point, Search, Site, Stall, StallId, Stalling};
 
-use super::ambush::Ambush;
+use super::ambush::{Ambush, MARGIN};
 use super::fault::{Fault, Injection};
 use super::script::{Start, Statement};
 use super::{Definition, FaultContext, Nemesis, REACTION_TIME, Step, kill};
@@ -44,9 +44,8 @@ const MAX_RANDOM_STALLS: u32 = 1000;
 /// A stall lasts one to four times the gap between two operations, within these bounds on the gap.
 /// CPython gives its lock to another thread only after 5 ms, and clients wait for a second.
 const GAP_MS: (f64, f64) = (6.0, 50.0);
-/// A recorded statement begins up to this long before its stall, and a kill follows this long
-/// after. Both then still fit if a shrink makes the request arrive a little earlier or later.
-const MARGIN: Duration = Duration::from_millis(1);
+/// A node that is starting must answer init in time, so it gets no longer stall than this.
+const MAX_DURING_START: Duration = Duration::from_secs(1);
 const LOCATION_CHARS: usize = 160;
 
 /// The stalls that have not begun.
@@ -179,12 +178,13 @@ impl Nemesis {
         if let (Search::Races, Some(random)) = (search, &mut self.stalls.random) {
             return random.next_length();
         }
+        let mut longest = MARGIN;
         for schedule in &mut self.schedules {
-            if schedule.ambush.as_mut().is_some_and(Ambush::observe_stall) {
-                schedule.due = Some(now + MARGIN);
+            if let Some(delay) = schedule.ambush.as_mut().and_then(Ambush::observe_stall) {
+                (schedule.due, longest) = (Some(now + delay), longest.max(delay));
             }
         }
-        2 * MARGIN
+        longest + MARGIN
     }
 
     /// Executes a statement of the script.
@@ -195,7 +195,7 @@ impl Nemesis {
         (start, end): (Time, Option<Time>),
         context: &mut FaultContext<'_>,
     ) {
-        let host = context.ready_host(node);
+        let host = context.host(node, end.is_some_and(|end| end <= start + MAX_DURING_START));
         match host.zip(host.and_then(|host| context.world.plan_stall(host, site))) {
             Some(stall) => self.stalls.planned.push(Planned { stall, text, start, end }),
             None => self.omissions.push((text, Omission::NotReached)),
@@ -216,8 +216,11 @@ impl Nemesis {
         let doomed = self.schedules.iter().filter_map(|it| it.ambush.as_ref()?.awaited_stalls());
         let wanted = (racing.iter().map(|node| (node, Search::Races)))
             .chain(doomed.flat_map(|(nodes, search)| nodes.iter().map(move |node| (node, search))));
-        let mut wanted: BTreeMap<HostIndex, Search> =
-            wanted.filter_map(|(node, search)| Some((context.ready_host(node)?, search))).collect();
+        let mut wanted: BTreeMap<HostIndex, Search> = wanted
+            .filter_map(|(node, search)| {
+                Some((context.host(node, matches!(search, Search::Changes { .. }))?, search))
+            })
+            .collect();
         self.stalls.searches.retain(|host, (search, _)| {
             let is_unchanged = wanted.get(host) == Some(search);
             match is_unchanged {
@@ -247,9 +250,10 @@ impl Nemesis {
 }
 
 impl FaultContext<'_> {
-    /// A node that is starting must answer init in time.
-    fn ready_host(&self, node: &NodeId) -> Option<HostIndex> {
-        self.cluster.index_of(node).filter(|it| self.cluster.is_ready(self.world, *it))?;
-        self.world.find(node)
+    /// The host of a running node.
+    fn host(&self, node: &NodeId, may_be_starting: bool) -> Option<HostIndex> {
+        let Self { world, cluster } = self;
+        let index = cluster.index_of(node).filter(|it| cluster.is_running(world, *it))?;
+        world.find(node).filter(|_| may_be_starting || cluster.is_ready(world, index))
     }
 }

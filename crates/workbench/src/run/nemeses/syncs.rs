@@ -1,8 +1,10 @@
-//! Disk faults: the syncs of some nodes stall or fail.
+//! Disk faults: the syncs of some nodes stall or fail, or one write fails.
 
-use super::Definition;
+use glomers_check::Value;
+
 use super::fault::Fault;
 use super::targets::Target;
+use super::{Definition, Generated};
 use crate::plan::settings::{Setting, SettingKind};
 use crate::run::cluster::DiskFault;
 
@@ -28,7 +30,8 @@ pub(crate) const FAILURE: Definition = Definition {
     explanation: "\
 Each time, some nodes are chosen at random. Their syncs and synchronous writes fail with EIO, and
 make nothing durable. A node may exit after such a failure: it is not blamed, and restarts at once
-with a working disk.
+with a working disk. In some seeds of a sweep, single syncs fail instead, as writes do with
+`write-failure`.
 
 Together with `kill` and --nemesis-kill-storage unsynced-lost, it finds nodes that ignore the result
 of a sync, and programs that retry a failed sync without writing its data again.",
@@ -37,6 +40,32 @@ of a sync, and programs that retry a failed sync without writing its data again.
         Target::generator(settings, &FAILING_NODES, |nodes| Fault::Disk(DiskFault::Failure, nodes))
     }),
 };
+
+pub(crate) const WRITE_FAILURE: Definition = Definition {
+    name: "write-failure",
+    doc: "makes single writes to a node's files fail; needs a program under virtual time",
+    explanation: "\
+Each time, one node is chosen at random, and one of its next writes to its own files fails with
+ENOSPC. The writes after it succeed. A node may exit after such a failure: it is not blamed, and
+restarts at once. Together with `kill`, every node is restarted soon after its failures.
+
+It finds errors that are ignored, and caches and logs that disagree after an error.",
+    settings: &[],
+    build: Some(|_| {
+        Box::new(|nodes, random| {
+            let position = 1 + random.below(MAX_WRITE_POSITION) as u32;
+            let fault = DiskFault::Write(position);
+            let nodes = Vec::from_iter(random.choose(nodes).cloned());
+            Generated {
+                fault: Fault::Disk(fault, nodes),
+                request: Value::from(u64::from(position)),
+            }
+        })
+    }),
+};
+
+/// An update may consist of several writes, and each of them should fail at times.
+const MAX_WRITE_POSITION: u64 = 4;
 
 const STALLED_NODES: Setting = Setting {
     name: "nemesis-sync-stall-nodes",

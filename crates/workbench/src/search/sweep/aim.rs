@@ -10,6 +10,7 @@ use glomers_node::Random;
 use crate::plan::{HostKind, KillStorage, Plan};
 use crate::run::nemeses::adversary::FAULTS;
 use crate::run::nemeses::{self, ADVERSARY};
+use crate::text::joined;
 
 /// The workloads that promise a total order, which nodes usually provide by consensus.
 const CONSENSUS_WORKLOADS: [&str; 2] = ["lin-kv", "txn-list-append"];
@@ -58,6 +59,13 @@ pub fn with_default_faults(plan: &Plan) -> Option<Plan> {
 /// Whether the kills that a sweep adds may lose unsynced data.
 pub(super) fn may_cut_power(plan: &Plan) -> bool {
     plan.load.adds_power_failures && !has_volatile_host(plan)
+}
+
+/// The plan's faults. Kills that the sweep has made power failures are called so.
+pub(super) fn describe_added(plan: &Plan) -> String {
+    let cuts_power = plan.load.adds_faults && plan.nemesis_kill_storage != KillStorage::Kept;
+    let names = plan.nemesis.iter().map(String::as_str);
+    joined(names.map(|it| if it == "kill" && cuts_power { "power failures" } else { it }), " and ")
 }
 
 fn has_volatile_host(plan: &Plan) -> bool {

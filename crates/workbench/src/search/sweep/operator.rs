@@ -54,8 +54,7 @@ pub(super) fn aim_faults(plan: &mut Plan, random: &mut Random) -> Option<String>
         plan.load.kills_only_durable = true;
     }
     choose_interval(plan, random);
-    let is_power_failure = plan.load.adds_faults && plan.nemesis_kill_storage != KillStorage::Kept;
-    Some(if fault == "kill" && is_power_failure { "power failures" } else { fault }.to_owned())
+    Some(aim::describe_added(plan))
 }
 
 /// Sets the interval of a seed whose other faults, if any, don't need one.

@@ -6,13 +6,10 @@ use std::time::Duration;
 
 use glomers_check::AvailabilityGoal;
 use glomers_node::Random;
-use glomers_world::HAS_SUPERVISOR;
 
 use super::aim;
-use crate::executor::{ExecuteError, Executor, Job};
-use crate::plan::{HostKind, Load, Plan};
-use crate::run::nemeses::{ADVERSARY, STALL};
-use crate::run::{CheckedPlan, registry};
+use crate::plan::{HostKind, Plan};
+use crate::run::nemeses::ADVERSARY;
 
 /// One seed in this many has stalls. It is coprime to the periods of the adversary's seeds.
 const PERIOD: u64 = 4;
@@ -25,43 +22,6 @@ const OPERATIONS: f64 = 600.0;
 const RATE_HZ: (f64, f64) = (20.0, 100.0);
 /// Nodes that elect a leader need this much more time.
 const ELECTION: Duration = Duration::from_secs(4);
-/// A node has threads if they take turns this often in a trial with a dozen operations. The helper
-/// threads of an event loop don't.
-const MIN_SWITCHES: u64 = 5;
-const TRIAL: Duration = Duration::from_secs(3);
-const TRIAL_HZ: f64 = 4.0;
-
-/// Whether stalls can reveal anything about the nodes of a plan. The answer is the same for each
-/// shard of a sweep. For a program that speaks the protocol, it takes one short run.
-///
-/// # Errors
-/// As [`Executor::run`].
-pub fn has_threads(plan: &Plan, executor: &Executor<'_>) -> Result<bool, ExecuteError> {
-    if !HAS_SUPERVISOR || plan.host_kind().has_servers() {
-        let is_allowed =
-            plan.hosts().iter().any(|it| !it.kind.is_driver() && it.faults.allow(STALL));
-        return Ok(HAS_SUPERVISOR && is_allowed);
-    }
-    let nodes = plan.nodes[..plan.nodes.len().min(MAX_NODES)].to_vec();
-    let trial = CheckedPlan::new(Plan {
-        concurrency: nodes.len(),
-        nodes,
-        rate_hz: TRIAL_HZ,
-        time_limit: TRIAL,
-        recovery: Duration::ZERO,
-        nemesis: Vec::new(),
-        nemesis_script: None,
-        settings: plan.settings.clone().without(registry::is_of_fault),
-        load: Load::default(),
-        stalls_threads: true,
-        seed: 0,
-        ..plan.clone()
-    })?;
-    let facts = executor.run(Job::new(&trial))?.conclusion.facts;
-    // A program that is written for its number of nodes may exit before it shows its threads.
-    let needs_all_nodes = trial.nodes != plan.nodes && !facts.exits.is_empty();
-    Ok(facts.account.thread_switches >= MIN_SWITCHES || needs_all_nodes)
-}
 
 /// Decides whether the plan's seed adds stalls. If so, removes what does not go with them.
 pub(super) fn choose(plan: &mut Plan, random: &mut Random) -> bool {

@@ -10,7 +10,7 @@ use glomers_protocol::text::{escape, list};
 
 use super::behavior::Features;
 use super::service::coverage::PlanCoverage;
-use super::{Coverage, Goals, SeedResult, Verdict, operator};
+use super::{Coverage, Goals, SeedResult, Verdict, operator, slow_recovery};
 use crate::text::count;
 use crate::verdict::{Failure, Tally, headline};
 use crate::workloads::test_program::grouped_messages;
@@ -170,6 +170,7 @@ impl Report {
         let stalls = self.stalls();
         if !is_invalid {
             text.extend(self.progress().into_iter().chain(commands).chain(stalls.clone()));
+            text.extend(slow_recovery::describe(&self.results));
         }
         // The estimate knows only messages, and nothing about the orders of threads.
         if validity == Validity::Valid

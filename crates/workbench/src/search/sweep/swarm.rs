@@ -11,7 +11,7 @@ use glomers_node::Random;
 use glomers_world::{Latency, LatencyDistribution, LinkOrder};
 use serde::Serialize;
 
-use super::{aim, operator, races};
+use super::{aim, crashes, operator, races};
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, HostKind, KillStorage, Plan, numbered_nodes};
 use crate::run::nemeses::adversary::pin_tactic;
@@ -96,9 +96,14 @@ pub fn vary(plan: &Plan, swarm: Swarm, seed: u64) -> (Plan, String) {
     if has_stalls && is_length_open {
         races::shorten(&mut varied, (!swarm.rate).then_some(plan.rate_hz));
     }
-    let aimed = (swarm.faults && has_commands && !adds_stalls)
-        .then(|| operator::aim_faults(&mut varied, &mut stream("aimed faults")))
-        .flatten();
+    let may_crash = swarm.faults && !has_stalls && !has_limits(plan);
+    let crashes = may_crash.then(|| crashes::choose(&mut varied, &mut stream("crashes"))).flatten();
+    // The kills of a crash test must not wait for commands.
+    let has_commands = has_commands && (crashes.is_none() || plan.has_fault(OPERATOR));
+    let aimed = crashes.or_else(|| {
+        let may_aim = swarm.faults && has_commands && !adds_stalls;
+        may_aim.then(|| operator::aim_faults(&mut varied, &mut stream("aimed faults")))?
+    });
     let is_aimed = aimed.is_some() && aim::is_consensus(plan);
     let faults = aimed.or_else(|| {
         (swarm.faults && !varied.nemesis.is_empty())

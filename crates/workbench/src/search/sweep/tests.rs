@@ -9,6 +9,7 @@ fn result(seed: u64, operations: u64, failure: Option<&str>) -> SeedResult {
         stalls: None,
         service: None,
         commands: Vec::new(),
+        recovered_slowly: false,
         allowed_failures: Vec::new(),
         hint: None,
         symptom: None,

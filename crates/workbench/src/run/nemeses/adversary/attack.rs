@@ -14,7 +14,7 @@ use crate::plan::Plan;
 use crate::plan::settings::{Setting, SettingKind};
 use crate::run::cluster::NodeKind;
 
-/// Allows killing the nodes that have synced a file.
+/// Allows killing the nodes that have synced a file, or that a sweep has seen keep files.
 const KILL_DURABLE: &str = "kill-durable";
 
 pub(crate) const FAULTS: Setting = Setting {
@@ -167,7 +167,7 @@ impl Arsenal {
 
     pub(super) fn may_kill(&self, node: usize, context: &FaultContext<'_>) -> bool {
         self.allows(Move::Kill)
-            || (self.has(KILL_DURABLE) && context.cluster.has_synced(context.world, node))
+            || (self.has(KILL_DURABLE) && context.cluster.is_durable(context.world, node))
     }
 
     /// The allowed move that best removes a node from the cluster.

@@ -10,6 +10,7 @@ use super::super::{Recorded, clock, command_entry, find, script_of};
 use super::{Start, Statement};
 use crate::plan::FaultScript;
 use crate::run::CheckedPlan;
+use crate::run::cluster::DiskFault;
 use crate::run::nemeses::{OPERATOR, STALL};
 
 /// The faults in a history as a script that replays them, for a run that was killed before it could
@@ -124,6 +125,9 @@ fn random_fault(plan: &CheckedPlan, name: &str, request: &Value, result: &Value)
             *links = BadLinks::from_value(result)?;
         }
         Fault::Slow { nodes, .. } => *nodes = node_ids(result.as_sequence()?.get(1)?)?,
+        Fault::Disk(DiskFault::Write(position), nodes) => {
+            (*position, *nodes) = (request.as_int()?.try_into().ok()?, keys(result)?);
+        }
         Fault::Kill(nodes)
         | Fault::Pause(nodes)
         | Fault::Disk(_, nodes)

@@ -231,6 +231,11 @@ impl<'a> Reader<'a> {
             "stall" if self.peek().text != "syncs" => {
                 return Err(self.peek().expected("`syncs on NODE` or `NODE at CALL`"));
             }
+            "fail" if self.accept("write") => {
+                let fault = DiskFault::Write(self.ordinal()?);
+                self.expect("on")?;
+                Fault::Disk(fault, self.some_nodes()?)
+            }
             "stall" | "fail" => {
                 self.expect("syncs")?;
                 self.expect("on")?;

@@ -1,0 +1,72 @@
+//! A plain sweep crashes the nodes that keep files. It finds each kind of bug in their storage, and
+//! blames no correct node.
+
+use crate::operator_commands::{CLIENT, assert_replays_exactly, describe, project, sweep};
+
+const LIGHT: &str = "-w g-set --rate 10 --latency 1 --time-limit 10";
+
+/// A sweep of a server with these traits fails, and its shrunk run has these steps.
+fn finds(traits: &str, steps: &[&str]) {
+    let Some(sandbox) = project() else { return };
+    describe(&sandbox, traits, "", CLIENT);
+    sweep(&sandbox, &format!("{LIGHT} --seeds 0..300")).expect_code(1).expect_said(&["crash test"]);
+    assert_replays_exactly(&sandbox, 1);
+    sandbox.glomers("shrink").expect_code(1).expect_said(steps);
+}
+
+#[test]
+fn a_node_that_never_syncs_is_killed_and_keeps_its_files() {
+    finds("never-syncs adds-in-place", &["db restarts", "returned []"]);
+}
+
+#[test]
+fn one_write_fails() {
+    finds("ignores-write-errors", &["fail write", "db is killed"]);
+}
+
+#[test]
+fn one_sync_fails_and_the_next_succeeds() {
+    finds("leaves-holes", &["fail syncs on db", "syncs work again"]);
+}
+
+#[test]
+fn a_recovery_is_interrupted() {
+    finds("recovers-in-place", &["db restarts", "returned []"]);
+}
+
+#[test]
+fn a_thread_stalls_before_a_kill() {
+    finds("checkpoints-early", &["stalls before write(journal)", "db is killed"]);
+}
+
+#[test]
+fn a_correct_node_passes() {
+    let Some(sandbox) = project() else { return };
+    for (traits, is_crashed) in
+        [("turns-read-only", true), ("never-syncs", true), ("never-syncs only-logs", false)]
+    {
+        describe(&sandbox, traits, "", CLIENT);
+        let ended = sweep(&sandbox, &format!("{LIGHT} --seeds 0..10"));
+        assert_eq!(ended.expect_code(0).stdout.contains("keep files"), is_crashed, "{traits}");
+    }
+}
+
+#[test]
+fn a_node_may_exit_after_a_failed_write() {
+    let Some(sandbox) = project() else { return };
+    describe(&sandbox, "", "", CLIENT);
+    sandbox.write("faults.txt", "at 1s for 3s fail write 2 on db");
+    let ended =
+        sandbox.glomers(format!("test --cluster set.toml {LIGHT} --nemesis-script faults.txt"));
+    ended.expect_code(0).expect_said(&["exited after an injected failure"]);
+}
+
+#[test]
+fn a_slow_recovery_fails_only_if_the_options_limit_it() {
+    let Some(sandbox) = project() else { return };
+    describe(&sandbox, "recovers-slowly", "", CLIENT);
+    sweep(&sandbox, &format!("{LIGHT} --seed 2"))
+        .expect_code(0)
+        .expect_said(&["only when given 90 s"]);
+    assert_ne!(sweep(&sandbox, &format!("{LIGHT} --seed 2 --recovery-time 10")).code, Some(0));
+}
