@@ -146,6 +146,8 @@ pub enum Notice {
     EarlyWriteBack,
     /// A pipe was full, and smaller than usual, because the system limits the user's pipes.
     SmallPipe,
+    /// The program changed its user or a file's owner without being root. That had no effect.
+    OneUser,
     /// The program used a file or a directory of the real machine that its user can't read, so its
     /// own copy is empty.
     PrivateFile {
@@ -187,6 +189,7 @@ impl Notice {
         match self {
             Notice::LookedAtClockWithoutWaiting
             | Notice::EarlyWriteBack
+            | Notice::OneUser
             | Notice::PrivateFile { .. }
             | Notice::KilledRemainingProcesses { .. } => Impact::None,
             Notice::WaitedInKernel { .. }
@@ -322,6 +325,10 @@ impl fmt::Display for Notice {
                  written back early, and a power failure may not reveal a missing sync",
             ),
             Notice::Differs { how } | Notice::WrongResult { how } => formatter.write_str(how),
+            Notice::OneUser => formatter.write_str(
+                "it changed its user or a file's owner, which has no effect because it does not \
+                 run as root",
+            ),
             Notice::PrivateFile { path } => write!(
                 formatter,
                 "its own {path} started empty, because its user can't read the real machine's"

@@ -10,7 +10,8 @@ use glomers_lockstep::internal::folders::{Folders, SystemFolders};
 use glomers_lockstep::{Machine, Notice, Output, Process, Program};
 use tempfile::TempDir;
 
-use crate::support::{Run, compile, differences, run, within_limit};
+use crate::requirements::ran_in_own_process;
+use crate::support::{Run, become_ordinary_user, compile, differences, is_root, run, within_limit};
 
 static RANDOM_CALLS: LazyLock<PathBuf> = LazyLock::new(|| compile("folders.c", "folders", &[]));
 
@@ -180,5 +181,21 @@ fn a_reader_of_an_original_that_is_then_changed_is_a_limit() {
         assert_eq!(Host::new().shell("cat f; echo more >>f; exec 3<a/f; rm a/f").notices, []);
         let notices = Host::new().shell("exec 3<f; echo more >>f").notices;
         assert!(matches!(notices[..], [Notice::WrongResult { .. }]), "{notices:?}");
+    });
+}
+
+#[test]
+fn an_ordinary_user_owns_all_copies() {
+    if is_root() {
+        if ran_in_own_process() {
+            return;
+        }
+        become_ordinary_user().unwrap();
+    }
+    within_limit(|| {
+        let script = "test -w /etc; echo 1 >>/etc/passwd; tail -n 1 /etc/passwd; mkdir /var/lib/new
+            chown 1:1 /var/lib/new; test -O /var/lib/new";
+        let ended = Host::new().shell(script);
+        assert_eq!((&ended.stdout[..], &ended.notices[..]), ("1\n", &[Notice::OneUser][..]));
     });
 }

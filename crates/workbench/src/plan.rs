@@ -22,7 +22,7 @@ pub mod settings;
 pub mod span;
 mod workload_file;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use glomers_check::AvailabilityGoal;
@@ -38,7 +38,7 @@ pub use self::date::{Date, DateError};
 use self::expectation::Expectation;
 pub use self::fault_script::FaultScript;
 pub use self::hosts::HostKind;
-pub(crate) use self::hosts::{Kind, PlannedHost};
+pub(crate) use self::hosts::{Kind, OperatorCommand, PlannedHost};
 pub use self::operations::PlannedOperation;
 pub use self::schedule::{PlannedDelay, Schedule};
 use self::service::{Survey, TestRule};
@@ -112,6 +112,11 @@ pub struct Plan {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "is_default")]
     pub survey: Option<Survey>,
+    /// The roles whose hosts a sweep has seen keep their state in files, and whether each syncs
+    /// them. The role of a program that speaks the protocol has an empty name.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub durable_roles: BTreeMap<String, bool>,
     /// Which data in a node's storage survives a kill.
     #[serde(default)]
     pub nemesis_kill_storage: KillStorage,
@@ -186,6 +191,34 @@ pub struct Load {
     /// Whether a sweep has planned the operations and faults, which therefore suit other seeds too.
     #[serde(skip_serializing_if = "is_default")]
     pub is_planned: bool,
+    /// Whether a sweep of this plan adds the fault `operator` to some seeds.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "is_default")]
+    pub runs_commands: bool,
+    /// Whether a sweep of this plan may add faults that the plan does not name.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "is_default")]
+    pub adds_faults: bool,
+    /// Whether the kills that it adds may lose unsynced data.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "is_default")]
+    pub adds_power_failures: bool,
+    /// Whether random kills spare the nodes that are not known to survive one.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "is_default")]
+    pub kills_only_durable: bool,
+    /// Whether random kills also follow stalls and interrupt recoveries, and syncs fail one by one.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_crash_test: bool,
+    /// Whether a sweep gives the nodes more time before it reports that they did not recover.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "is_default")]
+    pub waits_for_recovery: bool,
+    /// The index of the only command that the fault `operator` runs, modulo their number.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "is_default")]
+    pub only_command: Option<usize>,
 }
 
 #[doc(hidden)]
@@ -246,6 +279,7 @@ impl Plan {
             has_stalest_reads: false,
             test_rules: BTreeSet::new(),
             survey: None,
+            durable_roles: BTreeMap::new(),
             nemesis_kill_storage: KillStorage::Kept,
             operations: None,
             availability: AvailabilityGoal::None,

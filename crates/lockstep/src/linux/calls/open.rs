@@ -101,7 +101,9 @@ pub(super) fn open(
         let real = paths::real_path(request, argument, found.as_ref())?;
         if !as_path(&real).exists() {
             track(tree, |disk| disk.before_naming(&[as_path(&real)]));
-        } else if flags & libc::O_TRUNC != 0 {
+        } else if flags & libc::O_TRUNC != 0
+            && !(flags & libc::O_NOFOLLOW != 0 && as_path(&real).is_symlink())
+        {
             announce(tree, as_path(&real), Edit::Resize(WHOLE_FILE));
         }
     }

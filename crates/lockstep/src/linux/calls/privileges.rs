@@ -9,10 +9,12 @@ use nix::libc;
 use super::lookup;
 use super::machine::unsupported;
 use super::paths::{self, PATH};
+use crate::linux::kernel::call::failure;
 use crate::linux::kernel::{Result, errno_of};
 use crate::linux::models::machine::paths::{Intent, as_path};
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::tree::Tree;
+use crate::outcome::Notice;
 
 /// The namespaces in which ids, clocks, paths or sockets would mean something else to the
 /// supervisor than to the program.
@@ -24,6 +26,36 @@ const NAMESPACES: i32 = libc::CLONE_NEWNS
     | libc::CLONE_NEWNET
     | CLONE_NEWTIME;
 const CLONE_NEWTIME: i32 = 0x80;
+
+/// A process can't become root, but it may pretend to become another user.
+pub(super) fn changed_user(tree: &mut Tree, request: &mut Request, _: &Finish) -> Outcome {
+    let ids = match request.name() {
+        "setuid" | "setgid" => 1,
+        "setreuid" | "setregid" => 2,
+        "setresuid" | "setresgid" => 3,
+        _ => 0,
+    };
+    if (0..ids).any(|index| request.int(index) == 0) {
+        return request.as_executed();
+    }
+    as_the_only_user(tree, request)
+}
+
+/// `chown` and its relatives.
+pub(super) fn changed_owner(tree: &mut Tree, request: &mut Request, paths: &Finish) -> Outcome {
+    paths::changed(tree, request, paths)?;
+    as_the_only_user(tree, request)
+}
+
+/// Lets a call succeed that only root may make, if the machine has no root. Packages start their
+/// servers as root, and prepare their files for another user.
+fn as_the_only_user(tree: &mut Tree, request: &Request) -> Outcome {
+    if request.result() != failure(Errno::EPERM) || !tree.private_machine().has_one_user {
+        return request.as_executed();
+    }
+    tree.notice(Notice::OneUser);
+    Ok(Action::Return(0))
+}
 
 /// `capget` and `capset`, whose header has a version and the id of a thread.
 pub(super) fn capabilities(tree: &mut Tree, request: &mut Request) -> Outcome {

@@ -44,6 +44,8 @@ pub(crate) struct PrivateMachine {
     pub(crate) objects: Objects,
     /// Precedes the names of its abstract Unix sockets, unless those are the real machine's.
     pub(crate) socket_prefix: Option<[u8; 8]>,
+    /// Whether it has its own system folders, and one user who is not root owns all its copies.
+    pub(crate) has_one_user: bool,
     /// How often the program has opened a file for writing, or changed one by its path.
     pub(crate) modifications: u64,
     /// The number of changes to its own files when the last step began.
@@ -114,6 +116,7 @@ impl PrivateMachine {
             order: Order::new(program.seed),
             objects: Objects::default(),
             socket_prefix: system.map(|_| socket_prefix(&scratch)),
+            has_one_user: system.is_some() && !matches!(owner, Owner::Original),
             modifications: 0,
             changes_before_step: 0,
             may_have_own_descriptors: false,

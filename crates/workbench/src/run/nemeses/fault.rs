@@ -14,7 +14,7 @@ use glomers_world::{
 
 use super::links::BadLinks;
 use super::rules::{Label, NthMessage, Observed, OneMessage};
-use super::{FaultContext, Step};
+use super::{FaultContext, Step, command_entry};
 use crate::plan::span::Span;
 use crate::run::account::Effect;
 use crate::run::cluster::DiskFault;
@@ -46,7 +46,7 @@ pub(crate) enum Fault {
     OneMessage { message: NthMessage, delay: Option<Duration> },
     /// The time of day of these nodes is ahead, or behind if the offset is negative.
     Skew { nodes: Vec<NodeId>, offset_ns: i64 },
-    /// The syncs of these nodes stall or fail.
+    /// The syncs of these nodes stall or fail, or one write of each fails.
     Disk(DiskFault, Vec<NodeId>),
     /// The TCP connections of these nodes are reset: those with `peers`, or else all.
     Reset { nodes: Vec<NodeId>, peers: Option<Vec<NodeId>> },
@@ -60,6 +60,8 @@ pub(crate) enum Fault {
     Join(NodeId),
     /// A node leaves permanently.
     Leave(NodeId),
+    /// A host runs an operator command. The fault ends when the command does.
+    Run { command: String, node: NodeId },
 }
 
 impl Fault {
@@ -78,25 +80,24 @@ impl Fault {
             Self::Skew { .. } => "clock",
             Self::Disk(DiskFault::Stall, _) => "sync-stall",
             Self::Disk(DiskFault::Failure, _) => "sync-failure",
+            Self::Disk(DiskFault::Write(_), _) => "write-failure",
             Self::Reset { .. } => "reset",
             Self::Kill(_) => "kill",
             Self::Pause(_) => "pause",
             Self::Stall { .. } => "stall",
             Self::Join(_) | Self::Leave(_) => "membership",
+            Self::Run { .. } => "operator",
         }
     }
 
     /// Whether the fault lasts until it is healed. Otherwise it ends by itself.
     pub(super) fn has_duration(&self) -> bool {
-        !matches!(self, Self::Join(_) | Self::Leave(_) | Self::Reset { .. })
+        !matches!(self, Self::Join(_) | Self::Leave(_) | Self::Reset { .. } | Self::Run { .. })
     }
 
-    /// The node that joins or leaves, if one does.
-    pub(super) fn changing_node(&self) -> Option<&NodeId> {
-        match self {
-            Self::Join(node) | Self::Leave(node) => Some(node),
-            _ => None,
-        }
+    /// Whether it is an operator command, which can't be healed.
+    pub(super) fn is_command(&self) -> bool {
+        matches!(self, Self::Run { .. })
     }
 
     /// Removes a node from the fault's targets. Returns `false` if no target is left.
@@ -122,7 +123,10 @@ impl Fault {
                 has_others(nodes) & peers.as_mut().is_none_or(has_others)
             }
             Self::OneMessage { message, .. } => message.src != *node && message.dest != *node,
-            Self::Join(only) | Self::Leave(only) | Self::Stall { node: only, .. } => only != node,
+            Self::Join(only)
+            | Self::Leave(only)
+            | Self::Stall { node: only, .. }
+            | Self::Run { node: only, .. } => only != node,
             Self::Lose { .. } | Self::Duplicate { .. } | Self::Reorder { .. } => true,
         }
     }
@@ -181,8 +185,12 @@ impl Fault {
                 (Some(Box::new(label)), skew(context, nodes, *offset_ns, "skewed"))
             }
             Self::Disk(fault, nodes) => {
-                let verb = if *fault == DiskFault::Stall { "stall" } else { "fail" };
-                let label = Label(format!("syncs {verb} on {}", listed(nodes)));
+                let what = match fault {
+                    DiskFault::Stall => "syncs stall",
+                    DiskFault::Failure => "syncs fail",
+                    DiskFault::Write(_) => "one write fails",
+                };
+                let label = Label(format!("{what} on {}", listed(nodes)));
                 let result = each_node(context, nodes, |it, node| break_disk(it, node, *fault));
                 (Some(Box::new(label)), result)
             }
@@ -212,6 +220,11 @@ impl Fault {
             Self::Leave(node) => {
                 (None, membership(node, context.cluster.leave(context.world, node)))
             }
+            Self::Run { command, node } => {
+                has_hit.set(context.cluster.run_command(context.world, node, command));
+                let (description, result) = command_entry::of_start(command, node, has_hit.get());
+                (Some(Box::new(Label(description))), result)
+            }
         };
         let rule = rule.map(|rule| {
             context.world.install_rule(Observed { rule, has_hit: Rc::clone(&has_hit) })
@@ -227,13 +240,15 @@ impl Fault {
             | Self::Reorder { .. }
             | Self::OneMessage { .. } => Some(Effect::NoTraffic),
             Self::Reset { nodes, .. } => nodes.first().map(|_| Effect::NoConnection),
-            Self::Disk(_, nodes) => (self.spared(context) != *nodes).then_some(Effect::NoSync),
+            Self::Disk(_, nodes) if self.spared(context) == *nodes => None,
+            Self::Disk(DiskFault::Write(_), _) => Some(Effect::NoWrite),
+            Self::Disk(..) => Some(Effect::NoSync),
             Self::Pause(nodes) => (self.spared(context) != *nodes).then_some(Effect::Hit),
             Self::Skew { nodes, .. } => nodes.first().map(|_| Effect::Hit),
             Self::Join(node) | Self::Leave(node) => {
                 context.cluster.is_changing(node).then_some(Effect::Hit)
             }
-            Self::Kill(_) | Self::Stall { .. } => None,
+            Self::Kill(_) | Self::Stall { .. } | Self::Run { .. } => None,
         };
         let without_hit = without_hit.unwrap_or(Effect::NoTarget);
         let f = match self {
@@ -250,7 +265,7 @@ impl Fault {
         let FaultContext { world, cluster } = context;
         let (Self::Pause(nodes) | Self::Disk(_, nodes)) = self else { return Vec::new() };
         let is_affected = |node| match self {
-            Self::Disk(fault, _) => cluster.has_hit_sync(world, node, *fault).is_some(),
+            Self::Disk(fault, _) => cluster.has_hit_call(world, node, *fault).is_some(),
             _ => cluster.is_paused(world, node),
         };
         nodes.iter().filter(|it| !cluster.index_of(it).is_some_and(is_affected)).cloned().collect()
@@ -292,6 +307,17 @@ impl Injection {
             has_hit: Rc::default(),
             without_hit: Effect::Hit,
             disk_hits: 0,
+        }
+    }
+
+    /// Whether it has ended by itself.
+    pub(super) fn is_over(&self, FaultContext { cluster, .. }: &FaultContext<'_>) -> bool {
+        match &self.fault {
+            Fault::Join(node) | Fault::Leave(node) => !cluster.is_changing(node),
+            Fault::Run { command, node } => {
+                !(self.has_hit.get() && cluster.is_executing(node, command))
+            }
+            fault => !fault.has_duration(),
         }
     }
 
@@ -337,7 +363,10 @@ impl Injection {
                         skew(context, nodes, -offset_ns, "restored")
                     }
                     Fault::Disk(fault, nodes) => repair_disks(context, *fault, nodes, &free),
-                    Fault::Reset { .. } if !self.has_hit.get() => Value::keyword(NO_EFFECT),
+                    Fault::Reset { .. } | Fault::Run { .. } if !self.has_hit.get() => {
+                        Value::keyword(NO_EFFECT)
+                    }
+                    Fault::Run { command, node } => command_entry::of_end(command, node, context),
                     _ => Value::keyword("network-healed"),
                 };
                 (Name::from(format!("stop-{}", self.name).as_str()), Value::Nil, result)
@@ -437,7 +466,7 @@ fn repair_disks(
     for node in nodes {
         let Some(index) = cluster.index_of(node) else { continue };
         // It is not known for a node that has ended since.
-        is_idle &= cluster.has_hit_sync(world, index, fault) == Some(false);
+        is_idle &= cluster.has_hit_call(world, index, fault) == Some(false);
         if free.contains(node) {
             cluster.repair_disk(world, index, fault);
         }

@@ -33,6 +33,13 @@ pub(crate) fn check(plan: &CheckedPlan, nodes: NodeKind) -> Result<(), PlanError
             value: "used without it".to_owned(),
         });
     }
+    if plan.has_fault(super::OPERATOR) && !plan.has_operator_commands() {
+        return Err(PlanError::OutOfRange {
+            what: "the fault `operator`",
+            expected: "needs a cluster file with a key `operator.NAME`",
+            value: "used without one".to_owned(),
+        });
+    }
     let uses = [
         ("the fault `clock` (`skew`)", has_fault(clock::DEFINITION.name), Some(InProcess)),
         ("the fault `stall`", has_fault(super::STALL), None),
@@ -42,6 +49,7 @@ pub(crate) fn check(plan: &CheckedPlan, nodes: NodeKind) -> Result<(), PlanError
             has_fault(syncs::FAILURE.name),
             Some(InProcess),
         ),
+        ("the fault `write-failure` (`fail write`)", has_fault(syncs::WRITE_FAILURE.name), None),
         ("`when NODE syncs`", has_trigger(|it| *it == TriggerEvent::Sync), Some(InProcess)),
         ("`when NODE logs`", has_trigger(|it| matches!(it, TriggerEvent::Log(_))), Some(InPage)),
     ];

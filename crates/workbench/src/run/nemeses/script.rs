@@ -93,8 +93,12 @@ Faults
                               the first store of the function that it calls.
   stall syncs on n1           no fsync returns until the fault ends
   fail syncs on n1            each fsync fails with EIO
+  fail write 2 on n1          the second write to the node's files during the
+                              fault fails with ENOSPC
   reset n1                    reset the TCP connections of these nodes
   reset n1 from n2            reset only those between the two groups
+  run compact on db-1         run the command `operator.compact` of the cluster
+                              file; the fault ends when the command does
   n4 joins                    add a new node to the cluster
   n2 leaves                   remove a node from the cluster permanently
   heal                        end all faults
@@ -122,7 +126,7 @@ pub(crate) fn statements(
     script: &FaultScript,
     nodes: &[NodeId],
 ) -> Result<Vec<Statement>, ScriptError> {
-    parse::statements(script.text(), nodes, &[])
+    parse::statements(script.text(), nodes, &[], None)
 }
 
 /// The statements of a plan's script.
@@ -132,7 +136,7 @@ pub(crate) fn of_plan(plan: &Plan) -> Result<Vec<Statement>, ScriptError> {
 
 /// The statements of a script that may name any host of a plan.
 pub(crate) fn in_plan(text: &str, plan: &Plan) -> Result<Vec<Statement>, ScriptError> {
-    parse::statements(text, &plan.nodes, &plan.drivers())
+    parse::statements(text, &plan.nodes, &plan.drivers(), plan.operator_commands().as_deref())
 }
 
 /// Statements as text, each with its time. Those that wait for a trigger have the time 0.
@@ -297,6 +301,9 @@ impl fmt::Display for Fault {
             Self::Disk(DiskFault::Failure, nodes) => {
                 write!(formatter, "fail syncs on {}", list(nodes))
             }
+            Self::Disk(DiskFault::Write(position), nodes) => {
+                write!(formatter, "fail write {position} on {}", list(nodes))
+            }
             Self::Reset { nodes, peers: None } => write!(formatter, "reset {}", list(nodes)),
             Self::Reset { nodes, peers: Some(peers) } => {
                 write!(formatter, "reset {} from {}", list(nodes), list(peers))
@@ -315,6 +322,7 @@ impl fmt::Display for Fault {
             }
             Self::Join(node) => write!(formatter, "{node} joins"),
             Self::Leave(node) => write!(formatter, "{node} leaves"),
+            Self::Run { command, node } => write!(formatter, "run {command} on {node}"),
         }
     }
 }

@@ -10,6 +10,7 @@ use glomers_node::Random;
 use crate::plan::{HostKind, KillStorage, Plan};
 use crate::run::nemeses::adversary::FAULTS;
 use crate::run::nemeses::{self, ADVERSARY};
+use crate::text::joined;
 
 /// The workloads that promise a total order, which nodes usually provide by consensus.
 const CONSENSUS_WORKLOADS: [&str; 2] = ["lin-kv", "txn-list-append"];
@@ -31,8 +32,8 @@ const MIXED: f64 = 1.0 / 3.0;
 /// has a single node, is not a consensus workload, or sets limits that faults would break.
 ///
 /// If the adversary kills a node, which it does only to nodes that sync files, unsynced data is
-/// lost. It also sets clocks back, except those of real servers, which may require synchronized
-/// clocks.
+/// lost, unless a host is `volatile`. It also sets clocks back, except those of real servers, which
+/// may require synchronized clocks.
 pub fn with_default_faults(plan: &Plan) -> Option<Plan> {
     let is_eligible = !plan.has_faults()
         && plan.nodes.len() > 1
@@ -47,9 +48,28 @@ pub fn with_default_faults(plan: &Plan) -> Option<Plan> {
     is_eligible.then(|| Plan {
         settings,
         nemesis: DEFAULT_FAULTS.map(str::to_owned).to_vec(),
-        nemesis_kill_storage: KillStorage::UnsyncedLost,
+        nemesis_kill_storage: match has_volatile_host(plan) {
+            true => KillStorage::Kept,
+            false => KillStorage::UnsyncedLost,
+        },
         ..plan.clone()
     })
+}
+
+/// Whether the kills that a sweep adds may lose unsynced data.
+pub(super) fn may_cut_power(plan: &Plan) -> bool {
+    plan.load.adds_power_failures && !has_volatile_host(plan)
+}
+
+/// The plan's faults. Kills that the sweep has made power failures are called so.
+pub(super) fn describe_added(plan: &Plan) -> String {
+    let cuts_power = plan.load.adds_faults && plan.nemesis_kill_storage != KillStorage::Kept;
+    let names = plan.nemesis.iter().map(String::as_str);
+    joined(names.map(|it| if it == "kill" && cuts_power { "power failures" } else { it }), " and ")
+}
+
+fn has_volatile_host(plan: &Plan) -> bool {
+    plan.hosts().iter().any(|host| host.is_volatile && host.accepts("kill"))
 }
 
 pub(super) fn is_consensus(plan: &Plan) -> bool {

@@ -7,7 +7,7 @@ use super::row::Refusal::Unsupported;
 use super::row::{Row, When, absent, limit, row, untrapped};
 use crate::linux::calls::lookup::PathArgument;
 use crate::linux::calls::paths::{AT, PATH, at, path};
-use crate::linux::calls::{directories, old_listing, open, paths, status, syncs};
+use crate::linux::calls::{directories, old_listing, open, paths, privileges, status, syncs};
 
 const DESCRIPTOR: PathArgument = PathArgument { directory: Some(0), path: None };
 
@@ -80,9 +80,12 @@ pub(super) const ROWS: &[Row] = &[
     change!("setxattr lsetxattr removexattr lremovexattr", [PATH], Attribute, paths::changed),
     change!("fsetxattr fremovexattr", [DESCRIPTOR], Attribute, paths::changed),
     change!("setxattrat removexattrat", [AT], Attribute, paths::changed),
-    change!("chmod chown lchown", [PATH], Status, paths::changed),
-    change!("fchmodat fchmodat2 fchownat", [AT], Status, paths::changed),
-    change!("fchmod fchown", [DESCRIPTOR], Status, paths::changed),
+    change!("chmod", [PATH], Status, paths::changed),
+    change!("fchmodat fchmodat2", [AT], Status, paths::changed),
+    change!("fchmod", [DESCRIPTOR], Status, paths::changed),
+    change!("chown lchown", [PATH], Status, privileges::changed_owner),
+    change!("fchownat", [AT], Status, privileges::changed_owner),
+    change!("fchown", [DESCRIPTOR], Status, privileges::changed_owner),
     change!("utime utimes", [PATH], Status, |t, r, f| paths::set_times(t, r, f, 1)),
     change!("futimesat utimensat", [AT], Status, |t, r, f| paths::set_times(t, r, f, 2)),
     row("link", CHANGED, |t, r| paths::link(t, r, PATH, path(1))).then(paths::renamed)

@@ -19,6 +19,9 @@ const EXEC: Class = Modeled(
 );
 const NO_USAGE: Class = Modeled("A child has used no resources.");
 const NOT_OF_USER: Class = Modeled("Setting the priority of all processes of a user is a limit.");
+const USERS: Class = Modeled(
+    "On a host that has one user because the supervisor is not root, a change has no effect.",
+);
 const CAPABILITIES: Class =
     Modeled("As in a container, root lacks the capabilities that can change the machine.");
 const OPTIONS: Class = Modeled(
@@ -67,9 +70,10 @@ pub(super) const ROWS: &[Row] = &[
     limit("ptrace", Unsupported(Errno::EPERM)).uncounted(),
     limit("perf_event_open", Unsupported(Errno::EACCES)).uncounted(),
     // Privileges.
-    untrapped("getuid geteuid getresuid getgid getegid getresgid getgroups setuid setreuid \
-               setresuid setfsuid setgid setregid setresgid setfsgid setgroups lsm_get_self_attr \
-               lsm_set_self_attr lsm_list_modules", Exact),
+    untrapped("getuid geteuid getresuid getgid getegid getresgid getgroups setfsuid setfsgid \
+               lsm_get_self_attr lsm_set_self_attr lsm_list_modules", Exact),
+    row("setuid setreuid setresuid setgid setregid setresgid setgroups", USERS,
+        |_, _| Ok(Action::finish())).then(privileges::changed_user).when(When::OnMachine).uncounted(),
     row("capget capset", CAPABILITIES, privileges::capabilities)
         .then(privileges::used_capabilities).uncounted(),
     row("prctl", OPTIONS, processes::dumpable).when(When::If(&processes::DUMPABLE_REQUESTS)),
