@@ -110,7 +110,8 @@ fn a_power_failure_undoes_all_unsynced_changes() {
 fn a_power_failure_lists_what_it_has_lost() {
     within_limit(|| {
         let host = Host::new();
-        let script = "printf 12345 >b/next; mv b/next b/new; sync b; echo more >>f; rm a/a/f
+        let script = "mkdir /run/app; echo 1 >/run/app/pid; sync; echo 2 >>/run/app/pid
+            printf 12345 >b/next; mv b/next b/new; sync b; echo more >>f; rm a/a/f
             printf x >/test-nodes/n0/own; sync /test-nodes/n0/own; mv /test-nodes/n0/own /tmp/moved";
         let mut process = Process::start(&host.script(script)).unwrap();
         while let Some(now_ns) = process.deadline_ns() {
@@ -130,6 +131,8 @@ fn a_power_failure_lists_what_it_has_lost() {
             "restored own, with 1 byte",
         ];
         assert_eq!(losses, expected);
+        drop(process);
+        assert_eq!(host.shell("find /run/app").stdout, "/run/app\n");
     });
 }
 

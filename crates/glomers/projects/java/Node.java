@@ -119,7 +119,9 @@ final class Node {
             file.write(Json.write(record).concat("\n").getBytes(StandardCharsets.UTF_8));
             file.getFD().sync();
         } catch (IOException error) {
-            throw new UncheckedIOException(error);
+            // A node that can't keep its promises must stop.
+            error.printStackTrace();
+            Runtime.getRuntime().halt(1);
         }
     }
 

@@ -83,8 +83,12 @@ class Node:
 
     def save(self, record):
         """Appends a record to the node's file, and returns once it is on disk. Under Maelstrom, nothing is stored."""
-        if self._records:
-            os.fsync(self._append(self._records, json.dumps(record)))
+        try:
+            if self._records:
+                os.fsync(self._append(self._records, json.dumps(record)))
+        except OSError as error:  # A node that can't keep its promises must stop.
+            print(error, file=sys.stderr, flush=True)
+            os._exit(1)
 
     def load(self):
         """Returns the records that were saved before the restart, oldest first. Call it once, at startup."""

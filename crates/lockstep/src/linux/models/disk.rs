@@ -256,11 +256,11 @@ impl Disk {
     }
 
     /// Changes the files to their durable state. With `rng`, a random part of the rest survives
-    /// too. `name` describes a real path.
+    /// too. `name` describes a real path, or omits it from the losses.
     pub(crate) fn lose_power(
         mut self,
         mut rng: Option<&mut Rng>,
-        name: impl Fn(&Path) -> String,
+        name: impl Fn(&Path) -> Option<String>,
     ) -> io::Result<PowerFailure> {
         self.examine_last_call()?;
         // Inode numbers differ from run to run, so they must not determine the random choices.

@@ -2,17 +2,17 @@
 //! make durable. No sync reaches a real disk.
 
 use std::collections::BTreeMap;
-use std::io;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use std::{fs, io};
 
 use nix::errno::Errno;
 
 use super::aio::{Completion, Contexts};
 use super::disk::{Disk, Flush, PowerFailure, Scope};
 use super::machine::inodes::{FileKey, Inodes};
-use super::machine::paths::{Mounts, shown};
+use super::machine::paths::{Mounts, as_path, shown};
 use super::rng::{Rng, Stream};
 use crate::internal::losses::Loss;
 use crate::linux::kernel::Id;
@@ -171,19 +171,35 @@ impl Storage {
     pub(crate) fn lose_power(&mut self, may_tear: bool) -> io::Result<()> {
         let Some(disk) = self.disk.take() else { return Ok(()) };
         let mut rng = Rng::new(self.seed, Stream::Disk);
+        let runtime = self.last_machine.as_ref().and_then(|(_, mounts)| mounts.runtime_data());
+        let runtime = runtime.as_deref().map(as_path);
         let name = |real: &Path| {
             let relative = self.directory.as_ref().and_then(|it| real.strip_prefix(it).ok());
             let path = relative.unwrap_or(real).as_os_str().as_encoded_bytes();
             let visible = self.last_machine.as_ref().and_then(|(_, mounts)| mounts.visible(path));
-            shown(visible.as_deref().unwrap_or(path))
+            let is_on_disk = runtime.is_none_or(|runtime| !real.starts_with(runtime));
+            is_on_disk.then(|| shown(visible.as_deref().unwrap_or(path)))
         };
         let PowerFailure { recreated, losses } =
             disk.lose_power(may_tear.then_some(&mut rng), name)?;
         self.losses = losses;
+        runtime.map_or(Ok(()), remove_files)?;
         if let Some((inodes, _)) = &mut self.last_machine {
             recreated.into_iter().for_each(|(removed, copy)| inodes.restore(removed, copy));
             inodes.store();
         }
         Ok(())
+    }
+}
+
+/// Empties `/run`, which is in memory on a real machine. Its directories and links remain, since
+/// that machine creates them again when it boots.
+fn remove_files(path: &Path) -> io::Result<()> {
+    match path.symlink_metadata() {
+        Ok(found) if found.is_dir() => {
+            fs::read_dir(path)?.try_for_each(|entry| remove_files(&entry?.path()))
+        }
+        Ok(found) if !found.is_symlink() => fs::remove_file(path),
+        _ => Ok(()),
     }
 }

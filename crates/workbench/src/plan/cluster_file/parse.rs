@@ -217,11 +217,14 @@ impl Reader<'_> {
         for (key, _) in entries(table) {
             let problem = match key.get_ref().as_ref() {
                 name if !self.has_roles && NEED_ROLES.contains(&name) => {
-                    format!("`{name}` needs `version = {VERSION}`, with a table [host.NAME] for each role")
+                    format!(
+                        "`{name}` needs `version = {VERSION}`, with a table [host.NAME] for each \
+                         role"
+                    )
                 }
                 name if known.contains(&name) => continue,
                 "server" if known.contains(&"host") => {
-                    "in a file with roles, write [host.NAME] with a `count` instead of [server.NAME]".into()
+                    "for a role, write [host.NAME] with a `count` instead of [server.NAME]".into()
                 }
                 name => format!("`{name}` is not a key of {what}. {}", advice(name, known)),
             };

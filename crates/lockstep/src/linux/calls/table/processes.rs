@@ -73,7 +73,8 @@ pub(super) const ROWS: &[Row] = &[
     untrapped("getuid geteuid getresuid getgid getegid getresgid getgroups setfsuid setfsgid \
                lsm_get_self_attr lsm_set_self_attr lsm_list_modules", Exact),
     row("setuid setreuid setresuid setgid setregid setresgid setgroups", USERS,
-        |_, _| Ok(Action::finish())).then(privileges::changed_user).when(When::OnMachine).uncounted(),
+        |_, _| Ok(Action::finish())).then(privileges::changed_user).when(When::OnMachine)
+        .uncounted(),
     row("capget capset", CAPABILITIES, privileges::capabilities)
         .then(privileges::used_capabilities).uncounted(),
     row("prctl", OPTIONS, processes::dumpable).when(When::If(&processes::DUMPABLE_REQUESTS)),

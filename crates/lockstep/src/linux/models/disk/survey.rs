@@ -49,18 +49,17 @@ impl Survey {
         Ok(())
     }
 
-    /// The differences, the most harmful first. `name` describes a real path.
-    pub(super) fn into_losses(self, name: impl Fn(&Path) -> String) -> Vec<Loss> {
-        let renames =
-            self.renames.iter().map(|(from, to)| Loss::Rename { from: name(from), to: name(to) });
+    /// The differences, the most harmful first. `name` describes a real path, or omits it.
+    pub(super) fn into_losses(self, name: impl Fn(&Path) -> Option<String>) -> Vec<Loss> {
+        let rename = |(from, to): &(PathBuf, PathBuf)| {
+            Some(Loss::Rename { from: name(from)?, to: name(to)? })
+        };
+        let renames = self.renames.iter().filter_map(rename);
         let entries = self.entries.iter().filter_map(|(path, before)| {
             let after = Observed::at(path);
             let has_changed = before.key != after.key || before.is_reverted && after.key.is_some();
-            has_changed.then(|| Loss::Entry {
-                path: name(path),
-                before: before.content,
-                after: after.content,
-            })
+            let path = name(path).filter(|_| has_changed)?;
+            Some(Loss::Entry { path, before: before.content, after: after.content })
         });
         let mut losses: Vec<Loss> = renames.chain(entries).collect();
         losses.dedup();

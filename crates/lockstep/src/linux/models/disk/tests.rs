@@ -96,11 +96,7 @@ impl Test {
     /// A torn power failure has a seed.
     fn lose_power(&mut self, seed: Option<u64>) {
         let mut rng = seed.map(|seed| Rng::new(seed, Stream::Disk));
-        self.disk
-            .take()
-            .unwrap()
-            .lose_power(rng.as_mut(), |path| path.display().to_string())
-            .unwrap();
+        self.disk.take().unwrap().lose_power(rng.as_mut(), |_| None).unwrap();
     }
 
     fn log_after(mut self, seed: Option<u64>) -> Vec<u8> {

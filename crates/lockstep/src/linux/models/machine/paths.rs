@@ -217,8 +217,8 @@ impl Paths {
         }
     }
 
-    /// The entries that the program sees in a real directory. Unless the second result is true, they
-    /// are in addition to the real ones.
+    /// The entries that the program sees in a real directory. Unless the second result is true,
+    /// they are in addition to the real ones.
     pub(crate) fn list(&mut self, real: &[u8]) -> (Vec<Listed>, bool) {
         let walk = Walk::new(&mut self.layers, &mut self.copier, real);
         let directory = walk.current().clone();

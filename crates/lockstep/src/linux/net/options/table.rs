@@ -237,7 +237,7 @@ const IPV6: &[Row] = &[
     row("IPV6_DROP_MEMBERSHIP", 21, Opaque, LIMITED_AT_SEND),
     row("IPV6_ROUTER_ALERT", 22, OFF, Unsupported),
     row("IPV6_MTU_DISCOVER", 23, Range(0, 5, 1), ONLY_LOOPBACK),
-    row("IPV6_MTU", 24, Opaque, Unsupported),
+    row("IPV6_MTU", 24, Opaque, ONLY_LOOPBACK),
     row("IPV6_RECVERR", 25, OFF, Limited),
     row("IPV6_V6ONLY", 26, OFF, Exact),
     row("IPV6_JOIN_ANYCAST", 27, Opaque, PRIVILEGED),

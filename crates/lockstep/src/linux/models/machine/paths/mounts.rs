@@ -110,6 +110,11 @@ impl Mounts {
         self.private().find_map(|mount| Some([&mount.visible, below(real, &mount.real)?].concat()))
     }
 
+    /// The real path of the program's own `/run`, if it has one.
+    pub(crate) fn runtime_data(&self) -> Option<Vec<u8>> {
+        self.at(b"").map(|root| self.0[root].own_path(RUNTIME_DATA))
+    }
+
     pub(super) fn contains(&self, real: &[u8]) -> bool {
         self.private().any(|mount| below(real, &mount.real).is_some())
     }
