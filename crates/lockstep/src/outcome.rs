@@ -331,7 +331,8 @@ impl fmt::Display for Notice {
             ),
             Notice::PrivateFile { path } => write!(
                 formatter,
-                "its own {path} started empty, because its user can't read the real machine's"
+                "its own {path} started empty, because its user can't read the real machine's; to \
+                 use that, run the host as root"
             ),
             Notice::SmallPipe => formatter.write_str(
                 "it filled a pipe that the system had made smaller than usual, so the seed may not \

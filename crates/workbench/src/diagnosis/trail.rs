@@ -162,7 +162,9 @@ impl Trail {
         self.add_excerpt(&mut rows);
         rows.take_while(|row| end_us.is_some() && row.time_us <= end_us).for_each(drop);
         for step in losses.into_steps() {
-            let index = self.steps.partition_point(|it| it.sequence <= step.sequence);
+            let index = self
+                .steps
+                .partition_point(|it| it.sequence <= step.sequence && it.time <= step.time);
             self.steps.insert(index, step);
         }
     }

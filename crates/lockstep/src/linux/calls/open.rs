@@ -213,6 +213,9 @@ fn replacement(tree: &mut Tree, id: Id, path: &[u8]) -> nix::Result<Option<Vec<u
     {
         return Ok(Some(table.into_bytes()));
     }
+    if let Some(content) = tree.machine.as_ref().and_then(|it| it.paths.provided(path)) {
+        return Ok(Some(content.to_vec()));
+    }
     let about_hosts = tree.program.network.as_ref().and_then(|it| host_files::content(it, path));
     Ok(about_hosts.or_else(|| {
         let about_cpus = cpu_files::content(path, tree.program.cpu_count);

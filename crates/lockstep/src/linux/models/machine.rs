@@ -4,7 +4,7 @@
 //! - `inodes`: the numbers and times of its own files; `outside`: its use of other files;
 //! - `listing`: the order of directory entries;
 //! - `statistics`: the contents of `/proc` and other constants;
-//! - `objects`: System V objects.
+//! - `objects`: System V objects; `users`: the names of its only user.
 
 pub(crate) mod inodes;
 pub(crate) mod listing;
@@ -12,6 +12,7 @@ pub(crate) mod objects;
 pub(crate) mod outside;
 pub(crate) mod paths;
 pub(crate) mod statistics;
+mod users;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, Permissions};
@@ -65,7 +66,7 @@ impl PrivateMachine {
     pub(crate) fn new(
         machine: &Machine,
         program: &Program,
-        provided: BTreeMap<Vec<u8>, Vec<u8>>,
+        mut provided: BTreeMap<Vec<u8>, Vec<u8>>,
     ) -> io::Result<PrivateMachine> {
         // Usually there is nothing to remove.
         let _result = fs::remove_dir_all(&machine.scratch);
@@ -106,6 +107,9 @@ impl PrivateMachine {
             let shared = system.shared.iter().filter_map(|path| path.canonicalize().ok());
             let shared = shared.chain([&working, &scratch, &temporary].map(Clone::clone));
             mounts.extend(shared.map(|path| Mount::new(&path, &path, MountKind::Shared)));
+        }
+        if system.is_some() && matches!(owner, Owner::Caller) {
+            provided.extend(users::files());
         }
         let covered = temporary.join("covered");
         Ok(PrivateMachine {

@@ -181,6 +181,11 @@ impl Paths {
         Ok(Resolved { visible, real, is_moved, is_directory })
     }
 
+    /// The content that the machine provides in place of the real file at a visible path.
+    pub(crate) fn provided(&self, visible: &[u8]) -> Option<&[u8]> {
+        self.layers.provided.get(visible).map(Vec::as_slice)
+    }
+
     pub(crate) fn mounts(&self) -> &Mounts {
         &self.layers.mounts
     }
