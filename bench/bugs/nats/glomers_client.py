@@ -1,0 +1,1 @@
+../../../crates/glomers/projects/python/glomers_client.py
