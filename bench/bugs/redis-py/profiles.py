@@ -1,23 +1,27 @@
-"""Asks for profiles, and retries each request until it is answered."""
+"""Users take turns asking for their profiles, until six requests are answered. A request may fail."""
 
+import itertools
 import socket
 import time
 
 
-def fetch(user: str) -> str:
-    while True:
-        try:
-            with socket.create_connection(("api", 8000), timeout=10) as connection:
-                connection.sendall(f"{user}\n".encode())
-                if (line := connection.makefile().readline()).endswith("\n"):
-                    return line
-        except OSError as error:
-            print(error)
-        time.sleep(1)
+def fetch(user: str) -> str | None:
+    try:
+        with socket.create_connection(("api", 8000), timeout=10) as connection:
+            connection.sendall(f"{user}\n".encode())
+            line = connection.makefile().readline()
+    except OSError as error:
+        print(error)
+        return None
+    return line if line.endswith("\n") else None
 
 
-for user in ["ada", "bob", "eve"] * 2:
-    profile = fetch(user)
-    assert "profile-" in profile, "received no profile"
-    assert f"profile-{user}" in profile, "received the profile of another user"
-    time.sleep(0.1)
+answered = 0
+for user in itertools.cycle(["ada", "bob", "eve"]):
+    if profile := fetch(user):
+        assert "profile-" in profile, "received no profile"
+        assert f"profile-{user}" in profile, "received the profile of another user"
+        answered += 1
+    if answered == 6:
+        break
+    time.sleep(0.1 if profile else 1)
