@@ -36,8 +36,7 @@ class Finding:
 @dataclass
 class Progress:
     seeds: int = 0
-    # The seeds that were unknown or inconclusive.
-    undecided: int = 0
+    unknown: int = 0
     cpu: float = 0.0
     findings: list[Finding] = field(default_factory=list)
 
@@ -132,7 +131,7 @@ class Sweep:
         if report:
             counts = report["seeds"]
             progress.seeds += counts["count"] - counts["invalid"]
-            progress.undecided += counts["unknown"] + counts["inconclusive"]
+            progress.unknown += counts["unknown"]
             for failure in report["failures"]:
                 if counts["invalid"] and failure["seeds"] == [progress.seeds] and (run := failure.get("directory")):
                     finding = Finding(progress.seeds, progress.cpu, verdict(self.folder / run), run)

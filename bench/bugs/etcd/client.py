@@ -1,12 +1,12 @@
 """A lin-kv client for etcd. It also asserts that all members give each revision to the same change."""
 
 import base64
+import http.client
 import json
 import os
 import sys
 from typing import Any
 
-from gateway import Gateway
 from glomers_client import KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, Body, Failed, serve
 
 ASSERTIONS = os.open(os.environ["ANTITHESIS_SDK_LOCAL_OUTPUT"], os.O_WRONLY | os.O_APPEND | os.O_CREAT)
@@ -21,9 +21,18 @@ def assert_change(revision: str, key: int, value: int | None) -> None:
     os.write(ASSERTIONS, json.dumps({"glomers_same": same}).encode() + b"\n")
 
 
-class Client(Gateway):
+class Client(http.client.HTTPConnection):
     def __init__(self) -> None:
-        super().__init__(sys.argv[1])
+        super().__init__(sys.argv[1], 2379, timeout=4)
+        self.connect()
+
+    def call(self, path: str, **request: Any) -> Any:
+        self.request("POST", f"/v3/{path}", json.dumps(request).encode())
+        response = self.getresponse()
+        content = json.load(response)
+        if response.status != 200:
+            raise RuntimeError(content)
+        return content
 
     def read(self, op: Body) -> Body:
         for pair in self.call("kv/range", key=encode(op["key"])).get("kvs", []):

@@ -1,22 +1,29 @@
 """`maintain.py HOST COMMAND` does what etcdctl does for `compact`, `defrag` and `move-leader`."""
 
+import json
+import socket
 import sys
-from urllib.parse import urlsplit
 
-from gateway import Gateway
 
-member = Gateway(sys.argv[1])
-status = member.call("maintenance/status")
-match sys.argv[2]:
-    case "compact":
-        member.call("kv/compaction", revision=status["header"]["revision"])
-    case "defragment":
-        member.call("maintenance/defragment")
-    case "move-leader":
-        # Only the leader accepts the request. It hands over to the next member of the list.
-        members = member.call("cluster/member/list")["members"]
-        index = [it["ID"] for it in members].index(status["leader"])
-        leader = Gateway(str(urlsplit(members[index]["clientURLs"][0]).hostname))
-        leader.call("maintenance/transfer-leadership", targetID=members[(index + 1) % len(members)]["ID"])
-    case unknown:
-        sys.exit(f"unknown command: {unknown}")
+def call(host: str, path: str, **request: str) -> str:
+    """Uses a plain socket, because importing `http.client` takes longer than the command."""
+    body = json.dumps(request)
+    with socket.create_connection((host, 2379), timeout=5) as connection:
+        connection.sendall(f"POST /v3/{path} HTTP/1.0\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+        head, _, response = connection.makefile(newline="").read().partition("\r\n\r\n")
+    if not head.startswith("HTTP/1.0 200"):
+        sys.exit(response or "no response")
+    return response
+
+
+host, command = sys.argv[1:]
+status = json.loads(call(host, "maintenance/status"))
+if command == "compact":
+    call(host, "kv/compaction", revision=status["header"]["revision"])
+elif command == "defragment":
+    call(host, "maintenance/defragment")
+else:
+    # Only the leader accepts this request. It hands over to the next member of the list.
+    members = json.loads(call(host, "cluster/member/list"))["members"]
+    index = [member["ID"] for member in members].index(status["leader"])
+    call(members[index]["name"], "maintenance/transfer-leadership", targetID=members[(index + 1) % len(members)]["ID"])

@@ -13,6 +13,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -37,19 +38,43 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// Sends a request on a connection of its own. It can only take effect once that is open.
+// The idle connections to each server.
+var (
+	idle     = map[string][]net.Conn{}
+	idleLock sync.Mutex
+)
+
+func connect(ip string) (net.Conn, error) {
+	idleLock.Lock()
+	if connections := idle[ip]; len(connections) > 0 {
+		defer idleLock.Unlock()
+		idle[ip] = connections[1:]
+		return connections[0], nil
+	}
+	idleLock.Unlock()
+	return net.DialTimeout("tcp4", ip+apiPort, timeout)
+}
+
+// Sends a request once. It has failed definitely only if there was no connection, or if the server replies so.
 func call(ip string, request body) body {
-	connection, err := net.DialTimeout("tcp4", ip+apiPort, timeout)
+	connection, err := connect(ip)
 	if err != nil {
 		return failure(temporarilyUnavailable, err)
 	}
-	defer connection.Close()
 	connection.SetDeadline(time.Now().Add(timeout))
 	var reply body
 	if err = json.NewEncoder(connection).Encode(request); err == nil {
 		err = json.NewDecoder(connection).Decode(&reply)
 	}
+	idleLock.Lock()
+	defer idleLock.Unlock()
+	idle[ip] = append(idle[ip], connection)
 	if err != nil {
+		// The other connections to this server are probably broken too.
+		for _, connection := range idle[ip] {
+			connection.Close()
+		}
+		delete(idle, ip)
 		return failure(crash, err)
 	}
 	return reply

@@ -87,9 +87,11 @@ func serve(ip string, ips []string) {
 		connection := must(listener.Accept())
 		go func() {
 			defer connection.Close()
-			var request body
-			if json.NewDecoder(connection).Decode(&request) == nil {
-				json.NewEncoder(connection).Encode(s.handle(request))
+			for requests := json.NewDecoder(connection); ; {
+				var request body
+				if requests.Decode(&request) != nil || json.NewEncoder(connection).Encode(s.handle(request)) != nil {
+					return
+				}
 			}
 		}()
 	}
