@@ -1,12 +1,12 @@
 """A lin-kv client for ZooKeeper. A key is a znode.
 
-ZooKeeper does not promise fresh reads, even after `sync`. So a read counts only after the client has written the same
-value again, on the condition that the znode has no newer version.
+ZooKeeper does not promise fresh reads, even after `sync`. But a server answers a read only after the earlier writes of
+its session, so each read follows a write to the root.
 """
 
+import contextlib
 import json
 import sys
-from collections.abc import Callable
 
 from glomers_client import KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, TEMPORARILY_UNAVAILABLE, Body, Failed, serve
 from kazoo.client import KazooClient
@@ -19,44 +19,45 @@ session = KazooClient(sys.argv[1], connection_retry={"max_tries": -1, "delay": 0
 session.start_async().wait(TIMEOUT)
 
 
+def get(path: str) -> tuple[int, int]:
+    """The current value and version."""
+    try:
+        session.set_async("/", b"").get(timeout=TIMEOUT)
+        data, status = session.get_async(path).get(timeout=TIMEOUT)
+    except NoNodeError as error:
+        raise Failed(KEY_DOES_NOT_EXIST) from error
+    except Exception as error:
+        raise Failed(TEMPORARILY_UNAVAILABLE, repr(error)) from error
+    return json.loads(data), status.version
+
+
 class Client:
     def __init__(self) -> None:
         if not session.connected:
             raise ConnectionError("not connected")
 
-    def update(self, key: int, change: Callable[[int | None], int | None]) -> int | None:
-        """Changes a value atomically, and returns the old one."""
-        path = f"/{key}"
-        for _ in range(5):
-            value: int | None = None
-            try:
-                data, status = session.get_async(path).get(timeout=TIMEOUT)
-            except NoNodeError:
-                written = session.create_async(path, json.dumps(change(value)).encode())
-            except Exception as error:
-                raise Failed(TEMPORARILY_UNAVAILABLE, repr(error)) from error
-            else:
-                value = json.loads(data)
-                written = session.set_async(path, json.dumps(change(value)).encode(), status.version)
-            try:
-                written.get(timeout=TIMEOUT)
-            except (BadVersionError, NodeExistsError, NoNodeError):
-                continue
-            return value
-        raise Failed(TEMPORARILY_UNAVAILABLE, "the key keeps changing")
-
     def read(self, op: Body) -> Body:
-        if (value := self.update(op["key"], lambda value: value)) is None:
-            raise Failed(KEY_DOES_NOT_EXIST)
-        return {"value": value}
+        return {"value": get(f"/{op['key']}")[0]}
 
     def write(self, op: Body) -> None:
-        self.update(op["key"], lambda _: op["value"])
+        path, data = f"/{op['key']}", json.dumps(op["value"]).encode()
+        while True:
+            with contextlib.suppress(NoNodeError):
+                session.set_async(path, data).get(timeout=TIMEOUT)
+                return
+            with contextlib.suppress(NodeExistsError):
+                session.create_async(path, data).get(timeout=TIMEOUT)
+                return
 
     def cas(self, op: Body) -> None:
-        value = self.update(op["key"], lambda value: op["to"] if value == op["from"] else value)
+        path = f"/{op['key']}"
+        value, version = get(path)
         if value != op["from"]:
-            raise Failed(KEY_DOES_NOT_EXIST if value is None else PRECONDITION_FAILED)
+            raise Failed(PRECONDITION_FAILED)
+        try:
+            session.set_async(path, json.dumps(op["to"]).encode(), version).get(timeout=TIMEOUT)
+        except BadVersionError as error:
+            raise Failed(TEMPORARILY_UNAVAILABLE, "the znode has changed") from error
 
 
 serve(Client)
