@@ -30,8 +30,7 @@ fn exceed(program: Program, budget: Duration) -> (String, String) {
 #[test]
 fn the_error_names_the_thread_and_its_activity() {
     within_limit(|| {
-        // Examining the loop takes the supervisor long where single steps are slow.
-        let (thread, activity) = exceed(behavior("spin"), 10 * BUDGET);
+        let (thread, activity) = exceed_budget(behavior("spin"));
         assert!(thread.contains("(behaviors)"), "{thread}");
         assert_eq!(activity, "computing");
     });

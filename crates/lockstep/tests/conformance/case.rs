@@ -18,7 +18,7 @@ use tempfile::TempDir;
 
 use super::differences::Report;
 use crate::requirements::skip;
-use crate::support::{Run, SECOND_NS, differences, named_like_the_test, try_run_until};
+use crate::support::{Run, SECOND_NS, differences, is_root, named_like_the_test, try_run_until};
 
 /// No case takes nearly as long on the kernel, even on a busy machine.
 const KERNEL_LIMIT: Duration = Duration::from_secs(30);
@@ -210,7 +210,8 @@ impl Case {
             .budget(BUDGET);
         if setup.has_machine {
             let parent = scratch.root.join("nodes");
-            let system = setup.has_network.then(SystemFolders::default);
+            // With system folders, an ordinary user may do more than the kernel allows.
+            let system = (setup.has_network && is_root()).then(SystemFolders::default);
             let machine = Machine::new(parent.join("n0.machine")).alias(parent, VISIBLE_PARENT);
             program = program
                 .machine(machine.folders(Folders { system, ..Folders::default() }))

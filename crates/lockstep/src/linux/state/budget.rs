@@ -128,8 +128,12 @@ impl Budget {
             return Err(StepError::Restless { thread, cpu_time, elapsed });
         }
         // The instruction at which the thread stopped is arbitrary. The supervisor's share of the
-        // time is a better sign, since the supervisor works only when the program makes a call.
+        // time is a better sign, since the supervisor works only when the program makes a call, or
+        // when it probes a thread that has made none for long.
         let activity = match running {
+            Some(id) if tasks.threads.get(&id).is_some_and(|it| it.spin.streak.is_some()) => {
+                "computing"
+            }
             Some(_) if self.supervisor_cpu_time() > cpu_time / 4 => "making system calls",
             Some(_) => "computing",
             None => "waking up from short waits",
