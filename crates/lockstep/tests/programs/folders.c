@@ -100,6 +100,8 @@ int main(int count, char **arguments) {
     for (int left = atoi(arguments[3]); left > 0; left--) {
         int kind = below(kinds);
         char *path = any_path(1), *other = any_path(kind != 7);
+        // If both paths of a call are wrong, either error is right.
+        if (access(other, F_OK) && errno == ELOOP) continue;
         int result = call(kind, path, other);
         printf("%d %s %s: %d %s\n", kind, path, other, result, result == -1 ? strerror(errno) : "");
     }

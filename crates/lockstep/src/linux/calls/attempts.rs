@@ -15,7 +15,6 @@ use crate::linux::kernel::call::failure;
 use crate::linux::kernel::sys::system_v::{ObjectKind, OwnedObject};
 use crate::linux::kernel::{Result, procfs};
 use crate::linux::loader::filter::Condition;
-use crate::linux::models::machine::paths::Intent;
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::spinning::count_query;
 use crate::linux::state::tree::Tree;
@@ -49,7 +48,7 @@ const NEVER_RESTARTED: u64 = 0;
 const RESTARTED: u64 = 1;
 
 pub(super) fn flock(tree: &mut Tree, request: &mut Request) -> Outcome {
-    own_descriptor(tree, request, request.int(0), Intent::Own)?;
+    own_descriptor(tree, request, request.int(0))?;
     try_with_flag(tree, request, 1, libc::LOCK_NB, RESTARTED)
 }
 

@@ -68,7 +68,7 @@ pub(super) fn locate(
     let mut path = argument.read(request)?;
     if path.is_empty() && intent != Intent::Read {
         if descriptor >= 0 {
-            own_descriptor(tree, request, descriptor, intent)?;
+            own_descriptor(tree, request, descriptor)?;
         } else if flags & libc::AT_EMPTY_PATH != 0 {
             path = b".".into();
         }
@@ -120,19 +120,14 @@ pub(super) fn resolve(
 }
 
 /// Makes a descriptor refer to the program's own copy of its file, if it refers to an original.
-pub(super) fn own_descriptor(
-    tree: &mut Tree,
-    request: &Request,
-    descriptor: i32,
-    intent: Intent,
-) -> Result<()> {
+pub(super) fn own_descriptor(tree: &mut Tree, request: &Request, descriptor: i32) -> Result<()> {
     let Some(machine) = &tree.machine else { return Ok(()) };
     // The kernel reports a bad descriptor.
     let real = optional(procfs::file_path(request.tid(), descriptor))?.unwrap_or_default();
     if !is_named(&real) || machine.paths.is_own(&real) {
         return Ok(());
     }
-    let found = resolve_from(tree, request, &real, b"", intent.into())?;
+    let found = resolve_from(tree, request, &real, b"", Intent::Own.into())?;
     if !found.is_moved {
         return Ok(());
     }

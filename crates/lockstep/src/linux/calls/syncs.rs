@@ -14,7 +14,6 @@ use super::lookup::own_descriptor;
 use crate::linux::kernel::{Result, procfs};
 use crate::linux::models::disk::{Scope, WHOLE_FILE};
 use crate::linux::models::machine::inodes::{FileKey, key_of};
-use crate::linux::models::machine::paths::Intent;
 use crate::linux::models::storage::Waiter;
 use crate::linux::state::request::{Action, Outcome, Request};
 use crate::linux::state::syncs::{begin, track};
@@ -29,7 +28,7 @@ pub(super) fn sync_file(tree: &mut Tree, request: &mut Request) -> Outcome {
         return Ok(Action::Execute);
     }
     // The new entries of a directory may be in a copy that was made after it had been opened.
-    own_descriptor(tree, request, descriptor, Intent::Own)?;
+    own_descriptor(tree, request, descriptor)?;
     let scope = scope_of(tree, request, descriptor, WHOLE_FILE)?;
     Ok(wait_for(tree, request, scope, 0))
 }
