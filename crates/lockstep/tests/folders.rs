@@ -23,17 +23,18 @@ struct Host {
 
 impl Host {
     fn new() -> Host {
-        let (folder, scratch) = (TempDir::new_in("/var/tmp").unwrap(), TempDir::new().unwrap());
+        let folder = TempDir::new_in("/var/tmp").expect("every user may write there");
+        let scratch = TempDir::new().expect("there is room");
         let base = folder.path().join("base");
         for directory in ["a/a", "a/b", "b"] {
-            fs::create_dir_all(base.join(directory)).unwrap();
+            fs::create_dir_all(base.join(directory)).expect("there is room");
         }
         for file in ["f", "a/f", "a/a/f"] {
-            fs::write(base.join(file), format!("original {file}")).unwrap();
+            fs::write(base.join(file), format!("original {file}")).expect("there is room");
         }
-        symlink("a", base.join("l")).unwrap();
-        symlink(base.join("a/f"), base.join("b/l")).unwrap();
-        fs::create_dir(scratch.path().join("n0")).unwrap();
+        symlink("a", base.join("l")).expect("there is room");
+        symlink(base.join("a/f"), base.join("b/l")).expect("there is room");
+        fs::create_dir(scratch.path().join("n0")).expect("there is room");
         Host { folder, scratch }
     }
 
@@ -53,13 +54,16 @@ impl Host {
 
     fn on_machine(&self, seed: u32, count: u32) -> String {
         let ended = run(&self.program(&*RANDOM_CALLS).arguments(self.arguments(seed, count)));
-        assert!(ended.status.unwrap().success() && ended.notices.is_empty(), "{ended:?}");
+        assert!(
+            ended.status.is_some_and(|it| it.success()) && ended.notices.is_empty(),
+            "{ended:?}"
+        );
         ended.stdout
     }
 
     fn on_kernel(&self, seed: u32, count: u32) -> String {
         let output = Command::new(&*RANDOM_CALLS).args(self.arguments(seed, count)).output();
-        String::from_utf8(output.unwrap().stdout).unwrap()
+        String::from_utf8(output.expect("it starts").stdout).expect("it is text")
     }
 
     /// A script that runs in the folder's directory `base`.
@@ -70,7 +74,7 @@ impl Host {
 
     fn shell(&self, script: &str) -> Run {
         let ended = run(&self.script(script));
-        assert!(ended.status.unwrap().success(), "{ended:?}");
+        assert!(ended.status.is_some_and(|it| it.success()), "{ended:?}");
         ended
     }
 }

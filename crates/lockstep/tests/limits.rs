@@ -13,10 +13,11 @@ use crate::support::{Run, compile, go_program, is_root, run, within_limit};
 
 /// Runs a program on a private machine with a simulated network.
 fn run_on_host(program: Program) -> Run {
-    let (scratch, address) = (tempfile::tempdir().unwrap(), Ipv4Addr::new(127, 0, 1, 1));
+    let (scratch, address) =
+        (tempfile::tempdir().expect("there is room"), Ipv4Addr::new(127, 0, 1, 1));
     let network = Network::new(address, "n0").host("n0", address);
     let directory = scratch.path().join("n0");
-    fs::create_dir(&directory).unwrap();
+    fs::create_dir(&directory).expect("there is room");
     let machine = Machine::new(scratch.path().join("n0.machine"));
     run(&program.directory(directory).machine(machine).network(network))
 }

@@ -124,7 +124,7 @@ fn diagnose(records: &mut dyn Iterator<Item = Record>, question: &Question) -> T
         for found in &mut evidence {
             found.steps.retain(|step| !faults.iter().any(|fault| fault.includes(step)));
         }
-        let kills = faults.iter().flat_map(|fault| fault.kills());
+        let kills = faults.iter().flat_map(faults::Disruption::kills);
         losses = Losses::new(&scope.nodes, kills.map(|kill| (kill.node.clone(), kill.at)));
         story.faults = faults::steps(faults, &scope.period, &cause);
     }

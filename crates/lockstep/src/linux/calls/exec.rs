@@ -12,8 +12,7 @@ use nix::libc;
 use rustix::fs::{Access, access};
 
 use super::lookup::{self, PathArgument};
-use crate::linux::kernel::Result;
-use crate::linux::kernel::errno_of;
+use crate::linux::kernel::{Result, errno_of};
 use crate::linux::models::machine::paths::{Intent, Resolved, as_path};
 use crate::linux::state::go_event_loop;
 use crate::linux::state::request::{Action, Outcome, Request};

@@ -276,7 +276,7 @@ impl Stack {
                 SocketEvent::Data { bytes, .. } => self.arrive(peer, Arrival::Data(&bytes)),
                 SocketEvent::Shutdown { .. } => self.arrive(peer, Arrival::Shutdown),
                 SocketEvent::Reset { .. } | SocketEvent::TimedOut { .. } => {
-                    self.arrive(peer, RESET)
+                    self.arrive(peer, RESET);
                 }
                 SocketEvent::Received { bytes, .. } => {
                     self.arrive(peer, Arrival::Acknowledgment(bytes));

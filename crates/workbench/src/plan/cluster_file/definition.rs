@@ -65,7 +65,6 @@ pub(crate) fn operator_task(command: &str) -> String {
 
 /// What sends requests to the servers.
 #[derive(Debug)]
-#[expect(clippy::large_enum_variant, reason = "a cluster file has only one")]
 pub(crate) enum Driver {
     Clients(Clients),
     Test(TestOptions),

@@ -327,6 +327,8 @@ const TCP: &[Row] = &[
 
 const UDP: &[Row] = &[
     row("UDP_CORK", 1, OFF, Unsupported),
+    row("UDPLITE_SEND_CSCOV", 10, Opaque, OPTIONAL),
+    row("UDPLITE_RECV_CSCOV", 11, Opaque, OPTIONAL),
     row("UDP_ENCAP", 100, any(0), Unsupported),
     row("UDP_NO_CHECK6_TX", 101, OFF, Unsupported),
     row("UDP_NO_CHECK6_RX", 102, OFF, NEVER_OCCURS),
