@@ -36,6 +36,7 @@ class Client:
                 return None, 0
             print(error, file=sys.stderr)
             raise Failed(TEMPORARILY_UNAVAILABLE, str(error)) from error
+        assert message.data is not None and message.seq is not None
         return json.loads(message.data), message.seq
 
     def publish(self, key: int, value: int | None, headers: dict[str, str] | None = None) -> None:
