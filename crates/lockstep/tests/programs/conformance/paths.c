@@ -99,6 +99,18 @@ CASE(dot_dot_leads_to_the_root) {
     CHECK(is_same("..", "/"));
 }
 
+CASE(dot_dot_from_beyond_the_longest_path) {
+    char name[251] = "", *home = working_directory(), *up = "..";
+    memset(name, 'a', sizeof name - 1);
+    for (int i = 0; i < 20; i++) {
+        MUST(mkdir(name, 0700));
+        MUST(chdir(name));
+        up = format("%s/..", up);
+    }
+    for (char *slash = home + 1; (slash = strchr(slash, '/')); slash++) up = format("%s/..", up);
+    CHECK(is_same(up, "/"));
+}
+
 CASE(redundant_components) {
     char *home = working_directory(), *name = strrchr(home, '/') + 1;
     MUST(mkdir("directory", 0700));

@@ -11,6 +11,7 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::MetadataExt;
 use std::rc::Rc;
 
+use nix::libc::PATH_MAX;
 use rustix::fs::{Dir, FileType, Mode, OFlags};
 
 use super::mounts::{MountKind, Mounts, Treatment};
@@ -132,7 +133,11 @@ impl Layers {
         }
         let (Layer::Original(index) | Layer::Merged(index)) = parent.layer else {
             let real = [&parent.real, name].join(&b'/');
-            let kind = Kind::of(&as_path(&real).symlink_metadata());
+            // A program can go deeper than any path reaches, and must be able to come back by `..`.
+            let kind = match real.len() < PATH_MAX as usize {
+                true => Kind::of(&as_path(&real).symlink_metadata()),
+                false => Kind::Directory,
+            };
             return (real, parent.layer, kind);
         };
         let own = self.mounts.0[index].own_path(visible);
