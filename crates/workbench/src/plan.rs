@@ -176,7 +176,8 @@ pub struct Load {
     pub is_aimed: bool,
     /// Whether the rate rises to thousands of operations per second in short bursts.
     pub has_bursts: bool,
-    /// Whether the rate drops soon after the faults have ended; see [`Plan::liveness`].
+    /// Whether the rate drops soon after the faults have ended, and `lin-kv` finally reads every
+    /// key; see [`Plan::liveness`].
     #[serde(skip_serializing_if = "is_default")]
     pub has_quiet_end: bool,
     /// Whether a sweep of this plan begins with short runs, which grow to the time limit.
@@ -252,7 +253,8 @@ impl Plan {
     /// - 5: a kill also holds down a host that is waiting for its restart, and the history of a
     ///   reset names the test and the clients too. Faults heal one by one at the time limit, and
     ///   the final operations have their own random stream, so a replay has the same trace.
-    ///   `liveness` also ends a script, and a random kill may wait for a call.
+    ///   `liveness` also ends a script, and a random kill may wait for a call. The adversary slows
+    ///   links gradually, and a quiet end of `lin-kv` reads every key.
     pub const REVISION: u32 = 5;
 
     /// The default plan of `glomers test -w <workload>`: five nodes with one client each, and five

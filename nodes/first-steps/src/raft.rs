@@ -145,13 +145,14 @@ enum Change {
 const FILE: &str = "raft";
 
 /// Makes changes durable.
+#[expect(clippy::print_stderr, reason = "stderr is the log of a node")]
 fn save(storage: &Storage, changes: &[Change]) {
-    if !changes.is_empty() {
-        // A server that can't persist its state must not participate, so crash.
-        storage
-            .append_lines(FILE, changes)
-            .and_then(|()| storage.sync())
-            .expect("the state can be saved");
+    if !changes.is_empty()
+        && let Err(error) = storage.append_lines(FILE, changes).and_then(|()| storage.sync())
+    {
+        // A server that can't persist its state must stop. A panic would end only this handler.
+        eprintln!("can't save the state: {error}");
+        std::process::exit(1);
     }
 }
 

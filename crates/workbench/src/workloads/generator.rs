@@ -75,6 +75,12 @@ pub trait Generator {
     /// The next operation, if one may start now.
     fn next(&mut self, context: &mut Context<'_>) -> Next;
 
+    /// An operation that starts now, whatever the rate of the plan is.
+    #[doc(hidden)]
+    fn next_unpaced(&mut self, _: &Context<'_>) -> Option<OperationRequest> {
+        None
+    }
+
     /// Called for every invocation and completion on `thread`. A wrapping generator must forward
     /// the call, because the inner generator's next operation may depend on it.
     fn observe(&mut self, thread: usize, operation: &Operation);
@@ -159,6 +165,9 @@ impl<G: Generator> Stagger<G> {
 
 impl<G: Generator> Generator for Stagger<G> {
     fn next(&mut self, context: &mut Context<'_>) -> Next {
+        if let Some(request) = self.inner.next_unpaced(context) {
+            return Next::Operation(request);
+        }
         if context.now < self.due {
             return Next::Later(self.due);
         }
@@ -227,6 +236,10 @@ impl Generator for Idle {
 impl Generator for Box<dyn Generator> {
     fn next(&mut self, context: &mut Context<'_>) -> Next {
         (**self).next(context)
+    }
+
+    fn next_unpaced(&mut self, context: &Context<'_>) -> Option<OperationRequest> {
+        (**self).next_unpaced(context)
     }
 
     fn observe(&mut self, thread: usize, operation: &Operation) {

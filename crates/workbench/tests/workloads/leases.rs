@@ -11,6 +11,7 @@ use glomers_workbench::{LatencyDistribution, Simulation};
 
 const TICK: Duration = Duration::from_millis(50);
 const LEASE: Duration = Duration::from_millis(300);
+const SILENCE: Duration = Duration::from_millis(450);
 
 messages! { "echo" struct Echo { echo: String } => "echo_ok" struct EchoOk { echo: String }; }
 messages! { "renew" struct Renew { sent: Duration }; "grant" struct Grant { sent: Duration }; }
@@ -20,6 +21,8 @@ enum Bug {
     None,
     CountsTicks,
     CountsFromReply,
+    /// The same, but after a silence the node distrusts its lease for a while.
+    CountsFromSteadyReply,
     UsesTimeOfDay,
 }
 
@@ -30,6 +33,7 @@ struct Member {
     bug: Bug,
     ticks: Rc<Cell<u32>>,
     expires: Rc<Cell<Duration>>,
+    trusted_from: Rc<Cell<Duration>>,
     /// How many grants have not expired, in the whole cluster.
     grants: Rc<Cell<u32>>,
 }
@@ -41,7 +45,7 @@ impl Member {
             Bug::UsesTimeOfDay => {
                 self.node.system_time().duration_since(SystemTime::UNIX_EPOCH).expect("after 1970")
             }
-            Bug::None | Bug::CountsFromReply => self.node.now().since(Time::ZERO),
+            _ => self.node.now().since(Time::ZERO),
         }
     }
 
@@ -63,13 +67,21 @@ impl Member {
     }
 
     async fn grant(&self, _: NodeId, Grant { sent }: Grant) {
-        let start = if self.bug == Bug::CountsFromReply { self.clock() } else { sent };
+        let is_steady = self.clock() + LEASE < self.expires.get() + SILENCE;
+        if self.bug == Bug::CountsFromSteadyReply && !is_steady {
+            self.trusted_from.set(self.clock() + 2 * LEASE);
+        }
+        let start = match self.bug {
+            Bug::CountsFromReply | Bug::CountsFromSteadyReply => self.clock(),
+            _ => sent,
+        };
         self.expires.set(self.expires.get().max(start + LEASE));
     }
 
     /// Returns a wrong echo if the node relies on a lease that no peer honors.
     async fn echo(&self, Echo { echo }: Echo) -> Result<EchoOk, RpcError> {
-        let is_stale = self.clock() < self.expires.get() && self.grants.get() == 0;
+        let has_lease = (self.trusted_from.get()..self.expires.get()).contains(&self.clock());
+        let is_stale = has_lease && self.grants.get() == 0;
         Ok(EchoOk { echo: if is_stale { "stale".to_owned() } else { echo } })
     }
 }
@@ -87,8 +99,9 @@ fn is_found(bug: Bug, faults: &str) -> bool {
     (0..3).any(|seed| {
         let grants = Rc::default();
         let outcome = simulation.clone().seed(seed).run(move |node| {
-            let (ticks, expires) = Default::default();
-            let member = Member { node, bug, ticks, expires, grants: Rc::clone(&grants) };
+            let (ticks, expires, trusted_from) = Default::default();
+            let grants = Rc::clone(&grants);
+            let member = Member { node, bug, ticks, expires, trusted_from, grants };
             member.node.spawn(member.clone().tick());
             Router::new(member).on(Member::echo).on_notice(Member::renew).on_notice(Member::grant)
         });
@@ -98,9 +111,12 @@ fn is_found(bug: Bug, faults: &str) -> bool {
 
 #[test]
 fn each_lease_bug_needs_its_own_fault_besides_the_partition() {
-    for (bug, fault) in
-        [(Bug::CountsTicks, "pause"), (Bug::CountsFromReply, "slow"), (Bug::UsesTimeOfDay, "clock")]
-    {
+    for (bug, fault) in [
+        (Bug::CountsTicks, "pause"),
+        (Bug::CountsFromReply, "slow"),
+        (Bug::CountsFromSteadyReply, "slow"),
+        (Bug::UsesTimeOfDay, "clock"),
+    ] {
         assert!(is_found(bug, &format!("partition,{fault}")), "{bug:?}");
         assert!(!is_found(bug, "partition"), "{bug:?}");
     }

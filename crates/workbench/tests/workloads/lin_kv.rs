@@ -1,10 +1,14 @@
 //! lin-kv.
 
+use std::cell::RefCell;
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use glomers_check::{Mode, Process, Validity};
 use glomers_node::services::{Cas, CasOk, Read, ReadOk, Write, WriteOk};
-use glomers_node::{ErrorCode, Node, Router, RpcError};
+use glomers_node::{ErrorCode, Node, Router, RpcError, Time};
+use glomers_workbench::run::nemeses::ADVERSARY;
+use glomers_workbench::search::sweep::Verdict;
 use glomers_workbench::{Outcome, Simulation};
 
 use super::{busy, kinds};
@@ -14,6 +18,8 @@ struct Proxy {
     node: Node,
     service: &'static str,
     behavior: Behavior,
+    /// The keys that it was asked to change.
+    changed: RefCell<BTreeSet<String>>,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -23,17 +29,24 @@ enum Behavior {
     Forgets,
     /// Replies that no key exists.
     KnowsNothing,
+    /// After 15 s, n1 knows only the keys that its own clients have changed.
+    LosesReplicas,
 }
 
 impl Proxy {
     async fn read(&self, request: Read) -> Result<ReadOk, RpcError> {
-        if self.behavior == Behavior::KnowsNothing {
+        let is_lost = self.behavior == Behavior::LosesReplicas
+            && self.node.id().as_str() == "n1"
+            && self.node.now().since(Time::ZERO) > Duration::from_secs(15)
+            && !self.changed.borrow().contains(&request.key.to_string());
+        if self.behavior == Behavior::KnowsNothing || is_lost {
             return Err(RpcError::new(ErrorCode::KEY_DOES_NOT_EXIST, "there is no such key"));
         }
         self.node.rpc(self.service, request).await
     }
 
     async fn write(&self, request: Write) -> Result<WriteOk, RpcError> {
+        self.changed.borrow_mut().insert(request.key.to_string());
         if self.behavior == Behavior::Forgets && self.node.rng().below(3) == 0 {
             return Ok(WriteOk {});
         }
@@ -41,17 +54,20 @@ impl Proxy {
     }
 
     async fn cas(&self, request: Cas) -> Result<CasOk, RpcError> {
+        self.changed.borrow_mut().insert(request.key.to_string());
         self.node.rpc(self.service, request).await
     }
 }
 
+fn proxy(node: Node, service: &'static str, behavior: Behavior) -> Router<Proxy> {
+    Router::new(Proxy { node, service, behavior, changed: RefCell::default() })
+        .on(Proxy::read)
+        .on(Proxy::write)
+        .on(Proxy::cas)
+}
+
 fn run(simulation: &Simulation, service: &'static str, behavior: Behavior) -> Outcome {
-    simulation.run(move |node| {
-        Router::new(Proxy { node, service, behavior })
-            .on(Proxy::read)
-            .on(Proxy::write)
-            .on(Proxy::cas)
-    })
+    simulation.run(move |node| proxy(node, service, behavior))
 }
 
 #[test]
@@ -89,4 +105,20 @@ fn a_store_that_denies_its_keys_passes_upstream_and_is_caught_here() {
     // Maelstrom's checker of registers passes it, but no read succeeded, so that its run would fail
     // nevertheless.
     assert_eq!(kinds(&run(Mode::Strict)), ["stats", "not-linearizable"]);
+}
+
+#[test]
+fn every_seed_of_a_sweep_notices_that_a_node_has_lost_keys_that_are_no_longer_in_use() {
+    let simulation = Simulation::new("lin-kv")
+        .node_count(3)
+        .time_limit(Duration::from_secs(10))
+        .nemesis(&[ADVERSARY], Duration::from_secs(1));
+    for (behavior, expected) in
+        [(Behavior::Correct, Verdict::Valid), (Behavior::LosesReplicas, Verdict::Invalid)]
+    {
+        for result in simulation.swarm(0..4, move |node| proxy(node, "lin-kv", behavior)).results()
+        {
+            assert_eq!(result.validity, expected, "{}: {}", result.variation, result.sentence);
+        }
+    }
 }

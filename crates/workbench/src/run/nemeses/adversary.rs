@@ -47,12 +47,12 @@ at once is the coordinator. The adversary isolates it, measures how long another
 in, and scales all further timing to that. It then attacks each new coordinator just as the previous
 one returns, and backs off if no operation succeeds for a while.
 
-Each seed has one tactic. `stale` pauses the isolated node, sets its clock back, or hands it old
-replies. `rollback` lets a bare majority commit, and then restarts it or hands it old requests.
-`race` holds a node's second step until a rival has taken its first one. `interrupt` isolates a
-new leader in its first steps, `hold` delays a reply until the next round, and `restart` kills a
-node right after it replies. The adversary kills only nodes that have synced a file, unless you also
-name the fault `kill`. All attacks are recorded in faults.txt.
+Each seed has one tactic. `stale` pauses the isolated node, sets its clock back, hands it old
+replies, or slows its links gradually. `rollback` lets a bare majority commit, and then restarts it
+or hands it old requests. `race` holds a node's second step until a rival has taken its first one.
+`interrupt` isolates a new leader in its first steps, `hold` delays a reply until the next round,
+and `restart` kills a node right after it replies. The adversary kills only nodes that have synced a
+file, unless you also name the fault `kill`. All attacks are recorded in faults.txt.
 
 It finds stale reads, expired leases, votes that are forgotten or counted in the wrong term, and
 committed entries that a new leader overwrites.",
@@ -119,6 +119,11 @@ enum Phase {
     Measuring {
         since: Time,
         coordinator: usize,
+    },
+    /// It stays isolated until a write succeeds. Writes to sockets often resemble a round without
+    /// being one.
+    Confirming {
+        since: Time,
     },
     Attacking,
     /// All attacks have ended, until an operation succeeds again.
@@ -219,6 +224,11 @@ impl Adversary {
                 combination.observe(now, Cue::Write);
             }
             self.phase_due = combination.due();
+        } else if let Phase::Confirming { since } = self.phase {
+            if is_write {
+                self.set_failover(now.since(since));
+                self.phase_due = now;
+            }
         } else if matches!(self.phase, Phase::Starting | Phase::BackingOff) {
             self.phase_due = self.phase_due.min(now + self.failover);
         } else if is_write && self.style.has_interrupted() && self.victims().next().is_some() {
@@ -233,6 +243,7 @@ impl Adversary {
         match &self.combination {
             Some(combination) => combination.aim(),
             None if self.style.tactic == Tactic::Race => None,
+            None if matches!(self.phase, Phase::Confirming { .. }) => None,
             None => self.victims().next_back().map(|(_, it)| Aim { node: it.node, wanted: None }),
         }
     }
@@ -261,7 +272,7 @@ impl Adversary {
                 self.phase = Phase::BackingOff;
                 self.phase_due = now + self.units(MAX_STALL);
             }
-            Phase::Measuring { .. } | Phase::Attacking | Phase::BackingOff => {
+            _ => {
                 if self.phase != Phase::Attacking {
                     (self.phase, self.last_success) = (Phase::Attacking, now);
                 }
@@ -318,7 +329,10 @@ impl Adversary {
         peers.retain(|peer| *peer != victim);
         // The previous victim becomes a witness, because it gets rare messages to catch up.
         peers.compact_sort_by_key(|peer| !self.is_victim(*peer));
-        let setup = Setup { victim, peers, failover: self.failover, max_wait: self.max_wait };
+        let Self { failover, max_wait, .. } = *self;
+        let may_congest =
+            self.style.revision >= 5 && self.arsenal.allows(Move::DelayIncoming(failover));
+        let setup = Setup { victim, peers, failover, max_wait, may_congest };
         let is_allowed = |attack: &Attack| self.arsenal.permits(attack, context);
         Combination::new(self.style.tactic, &setup, is_allowed, &mut self.random)
     }

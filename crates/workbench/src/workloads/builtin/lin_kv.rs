@@ -1,11 +1,13 @@
 //! lin-kv: a key-value store in which every operation takes effect at one moment between its
 //! request and its reply.
 
+mod reread;
 mod unique;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use self::reread::Reread;
 use self::unique::UniqueValues;
 use crate::workloads::challenge;
 use crate::workloads::prelude::*;
@@ -82,11 +84,13 @@ fn build(plan: &Plan) -> Workload {
     let client = KeyValueClient { timeout: Duration::from_secs_f64(timeout_ms / 1e3) };
     let deletes = plan.settings.fraction(&DELETES);
     if plan.load.is_aimed || plan.load.is_contended {
-        let values = UniqueValues::new(deletes, plan.revision >= 4);
-        return Workload::new(values.with_short_lived_keys(!plan.load.is_aimed), client);
+        let values = UniqueValues::new(deletes, plan.revision >= 4)
+            .with_short_lived_keys(!plan.load.is_aimed)
+            .with_single_writes(plan.load.is_aimed && reread::is_planned(plan));
+        return Workload::new(Reread::new(plan, values), client);
     }
     let max_operations = if challenge::is_checked(plan) { OPERATIONS_PER_KEY } else { usize::MAX };
-    Workload::new(Registers::new(plan, deletes, max_operations), client)
+    Workload::new(Reread::new(plan, Registers::new(plan, deletes, max_operations)), client)
 }
 
 /// Groups of threads, each at work on one key at a time: half of a group reads, the others write

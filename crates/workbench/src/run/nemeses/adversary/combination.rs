@@ -15,6 +15,10 @@
 //! pause the victim                                                  #######
 //! set its clock back                                         ####################
 //! ```
+//!
+//! A *congestion* delays the victim's messages instead. Those that it receives become later in
+//! steps, each too small for it to notice. So it still receives old replies, at their old pace,
+//! after it has been replaced.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -27,11 +31,18 @@ use crate::workloads::generator::{Aim, Wanted};
 
 /// Some protocols have no follow-ups.
 const MAX_FOLLOW_UP_WAIT: Duration = Duration::from_millis(300);
+/// The fraction of the combinations of `stale` that are congestions.
+const CONGESTED: f64 = 0.5;
+/// The number of steps of a congestion, and the range of each one's delay in failover times.
+const STEPS: u32 = 4;
+const STEP: (f64, f64) = (0.4, 0.7);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
     /// The cluster works, and newer messages overtake the held ones.
     Prepare,
+    /// A congestion has reached this step. The last one adds no delay.
+    Congest(u32),
     /// The witnesses fall behind, until the victim is between two steps of an operation. These
     /// then reach different majorities.
     Lag,
@@ -102,6 +113,12 @@ struct Wait {
     max: Duration,
 }
 
+impl Wait {
+    fn fixed(length: Duration) -> Self {
+        Self { min: length, cues: 0, max: length }
+    }
+}
+
 /// The nodes of a combination, and its time scale.
 pub(super) struct Setup {
     pub(super) victim: usize,
@@ -110,6 +127,7 @@ pub(super) struct Setup {
     pub(super) failover: Duration,
     /// How long the other nodes may take to replace the victim.
     pub(super) max_wait: Duration,
+    pub(super) may_congest: bool,
 }
 
 impl Combination {
@@ -120,6 +138,9 @@ impl Combination {
         is_allowed: impl Fn(&Attack) -> bool,
         random: &mut Random,
     ) -> Self {
+        if tactic == Tactic::Stale && setup.may_congest && random.chance(CONGESTED) {
+            return Self::congestion(setup, random);
+        }
         let remaining = setup.waits(tactic, random);
         let lasts = remaining.iter().map(|(_, wait)| wait.max).sum();
         let mut moves = Vec::new();
@@ -130,8 +151,37 @@ impl Combination {
                 moves.extend(attacks.filter(&is_allowed).map(|attack| (attack, stages.clone())));
             }
         }
+        Self::of(setup.victim, moves, remaining)
+    }
+
+    fn congestion(setup: &Setup, random: &mut Random) -> Self {
+        let step = setup.failover.mul_f64(STEP.0 + (STEP.1 - STEP.0) * random.f64());
+        let delay = STEPS * step;
+        // After a step, the victim receives nothing for that long, and then needs a sign of life.
+        let pause = || Wait::fixed(step * 3 / 2);
+        let mut remaining = vec![
+            (Stage::Wake, Wait::fixed(delay / 2)),
+            (Stage::Replace, Wait { min: step, cues: 2, max: delay }),
+        ];
+        remaining.extend((0..=STEPS).rev().map(|index| (Stage::Congest(index), pause())));
+        remaining
+            .push((Stage::Prepare, Wait { min: Duration::ZERO, cues: 1, max: setup.max_wait }));
+        let (node, lasts) = (setup.victim, remaining.iter().map(|(_, wait)| wait.max).sum());
+        let steps = (0..STEPS).map(|it| (Move::DelayIncoming(step), Stage::Congest(it)));
+        let moves =
+            steps.chain([(Move::DelayOutgoing(delay), Stage::Replace)]).map(|(action, first)| {
+                (Attack { action, node, peer: node, lasts }, first..=Stage::Wake)
+            });
+        Self::of(node, moves.collect(), remaining)
+    }
+
+    fn of(
+        victim: usize,
+        moves: Vec<(Attack, RangeInclusive<Stage>)>,
+        remaining: Vec<(Stage, Wait)>,
+    ) -> Self {
         Self {
-            victim: setup.victim,
+            victim,
             moves,
             stage: None,
             remaining,
@@ -185,7 +235,7 @@ impl Combination {
         let wanted = match self.stage? {
             Stage::Lag | Stage::Narrow => Wanted::Writes,
             Stage::Wake => Wanted::Reads,
-            Stage::Prepare | Stage::Crash | Stage::Replace => return None,
+            Stage::Prepare | Stage::Congest(_) | Stage::Crash | Stage::Replace => return None,
         };
         Some(Aim { node: self.victim, wanted: Some(wanted) })
     }
@@ -207,7 +257,7 @@ impl Setup {
             Tactic::Stale if random.chance(0.2) => longest,
             _ => units(skewed(random, (1.0, 2.0))),
         };
-        let fixed = |length| wait(length, 0, length);
+        let fixed = Wait::fixed;
         let (lag, narrow, wake) = match tactic {
             // Each peer needs time to send the reply that is held.
             Tactic::Stale => (fixed(Duration::ZERO), wait(units(0.3), 1, units(0.6)), units(0.7)),

@@ -25,8 +25,12 @@ impl Adversary {
                 if node != coordinator =>
             {
                 self.set_failover(now.since(since));
-                (self.phase, self.last_success) = (Phase::Attacking, now);
-                self.postpone_attack(now);
+                if self.style.revision >= 5 && self.traffic.borrow().has_only_sockets() {
+                    self.phase = Phase::Confirming { since };
+                } else {
+                    (self.phase, self.last_success) = (Phase::Attacking, now);
+                    self.postpone_attack(now);
+                }
             }
             (Signal::Round { node, kind }, _) => {
                 self.end_all(now + TICK, |it| it.action == Move::Hold(kind) && it.peer == node);

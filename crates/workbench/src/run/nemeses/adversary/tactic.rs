@@ -78,6 +78,8 @@ pub(super) struct Style {
     pub(super) memory: f64,
     /// How many nodes may be under attack at once. Usually a minority.
     pub(super) max_victims: usize,
+    /// That of the plan.
+    pub(super) revision: u32,
     /// For each of the next follow-ups, the last one first, whether it is interrupted. Before
     /// revision 4, each is decided at random.
     interruptions: Option<Vec<bool>>,
@@ -105,6 +107,7 @@ impl Style {
             pace: skewed(random, (0.5, 2.0)),
             memory: skewed(random, (0.5, 2.0)),
             max_victims: minority + usize::from(random.chance(0.25) && !needs_majority),
+            revision: plan.revision,
             interruptions: (plan.revision >= 4).then(Vec::new),
         }
     }

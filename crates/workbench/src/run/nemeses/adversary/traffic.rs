@@ -132,6 +132,11 @@ impl Traffic {
         self.memory = memory;
     }
 
+    /// Whether the nodes have sent each other no message of the protocol.
+    pub(super) fn has_only_sockets(&self) -> bool {
+        self.types.is_empty()
+    }
+
     pub(super) fn has_signals(&self) -> bool {
         !self.signals.is_empty()
     }

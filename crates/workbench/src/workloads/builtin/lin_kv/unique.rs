@@ -6,6 +6,9 @@
 //!
 //! Even a unique write hides a lost update if it times out, since it may have taken effect later.
 //! So most keys are *chains*: once they have a value, only compare-and-sets change them.
+//!
+//! If one replica misses a change, the next change of that key may repair it. So some keys are
+//! written only once, and read at the end of the run.
 
 use glomers_check::OperationKind;
 
@@ -25,6 +28,10 @@ const KEYS_PER_OVERWRITTEN: u64 = 4;
 const REVISITS: f64 = 0.15;
 /// How many of a register's last retired keys they choose from.
 const REVISITED_KEYS: u64 = 5;
+/// The fraction of the operations that are the only write of their key.
+const SINGLE_WRITES: f64 = 0.08;
+/// The key of such a write is its value plus this.
+const SINGLE_KEYS: u64 = 1_000;
 
 pub(super) struct UniqueValues {
     registers: [Register; 2],
@@ -35,6 +42,7 @@ pub(super) struct UniqueValues {
     /// keys get some reads.
     is_skewed: bool,
     has_short_lived_keys: bool,
+    has_single_writes: bool,
 }
 
 struct Register {
@@ -73,11 +81,16 @@ impl UniqueValues {
             deletes,
             is_skewed,
             has_short_lived_keys: false,
+            has_single_writes: false,
         }
     }
 
     pub(super) fn with_short_lived_keys(self, has_short_lived_keys: bool) -> Self {
         Self { has_short_lived_keys, ..self }
+    }
+
+    pub(super) fn with_single_writes(self, has_single_writes: bool) -> Self {
+        Self { has_single_writes, ..self }
     }
 
     /// A change of the busier key, which succeeds if the earlier ones do.
@@ -101,6 +114,12 @@ impl Generator for UniqueValues {
             return Next::Operation(self.next_change(thread));
         }
         self.registers[1].pending = None;
+        if self.has_single_writes && wanted.is_none() && context.random.chance(SINGLE_WRITES) {
+            self.last_value += 1;
+            let pair = [SINGLE_KEYS + self.last_value, self.last_value].map(Value::from);
+            let value = Value::Vector(pair.into());
+            return Next::Operation(OperationRequest::new(thread, "write", value));
+        }
         let choices = if self.is_skewed { 4 } else { 2 };
         let register = &self.registers[context.random.below(choices).min(1) as usize];
         if self.is_skewed && register.key >= 2 && context.random.chance(REVISITS) {
