@@ -43,6 +43,8 @@ pub(super) struct UniqueValues {
     is_skewed: bool,
     has_short_lived_keys: bool,
     has_single_writes: bool,
+    /// The key of the last single write, unless it was deleted.
+    single_key: Option<u64>,
 }
 
 struct Register {
@@ -82,6 +84,7 @@ impl UniqueValues {
             is_skewed,
             has_short_lived_keys: false,
             has_single_writes: false,
+            single_key: None,
         }
     }
 
@@ -91,6 +94,19 @@ impl UniqueValues {
 
     pub(super) fn with_single_writes(self, has_single_writes: bool) -> Self {
         Self { has_single_writes, ..self }
+    }
+
+    /// The only write of a new key, or the deletion of the previous one.
+    fn next_single_write(&mut self, thread: usize, random: &mut Random) -> OperationRequest {
+        let (f, key, argument) = match self.single_key.take_if(|_| random.chance(self.deletes)) {
+            Some(key) => ("delete", key, Value::Nil),
+            None => {
+                self.last_value += 1;
+                let key = *self.single_key.insert(SINGLE_KEYS + self.last_value);
+                ("write", key, Value::from(self.last_value))
+            }
+        };
+        OperationRequest::new(thread, f, Value::Vector(vec![key.into(), argument]))
     }
 
     /// A change of the busier key, which succeeds if the earlier ones do.
@@ -115,10 +131,7 @@ impl Generator for UniqueValues {
         }
         self.registers[1].pending = None;
         if self.has_single_writes && wanted.is_none() && context.random.chance(SINGLE_WRITES) {
-            self.last_value += 1;
-            let pair = [SINGLE_KEYS + self.last_value, self.last_value].map(Value::from);
-            let value = Value::Vector(pair.into());
-            return Next::Operation(OperationRequest::new(thread, "write", value));
+            return Next::Operation(self.next_single_write(thread, context.random));
         }
         let choices = if self.is_skewed { 4 } else { 2 };
         let register = &self.registers[context.random.below(choices).min(1) as usize];
