@@ -254,7 +254,8 @@ impl Plan {
     ///   reset names the test and the clients too. Faults heal one by one at the time limit, and
     ///   the final operations have their own random stream, so a replay has the same trace.
     ///   `liveness` also ends a script, and a random kill may wait for a call. The adversary slows
-    ///   links gradually, and a quiet end of `lin-kv` reads every key.
+    ///   links gradually, and a quiet end of `lin-kv` reads every key. It also marks the plans
+    ///   whose power failures keep changes of names in their order.
     pub const REVISION: u32 = 5;
 
     /// The default plan of `glomers test -w <workload>`: five nodes with one client each, and five
@@ -334,7 +335,9 @@ impl Plan {
     /// Whether the plan was recorded before the last corrections to how programs run under virtual
     /// time. They apply to all revisions, so a replay of such a plan may take another course.
     pub fn predates_corrections(&self) -> bool {
-        self.revision < 3
+        let cuts_power =
+            matches!(self.nemesis_kill_storage, KillStorage::UnsyncedLost | KillStorage::Torn);
+        self.revision < if cuts_power { 5 } else { 3 }
     }
 
     /// How the delays of messages between nodes are chosen, from the first operation on.

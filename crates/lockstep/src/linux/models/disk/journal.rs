@@ -1,9 +1,9 @@
 //! The changes of names and extended attributes that are not durable yet.
 //!
 //! Each change is atomic, and is kept with what it has replaced. A sync commits the changes of its
-//! file or directory, and the earlier ones on which those depend.
+//! file or directory, and all changes before those, as the journals of ext4 and XFS do.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -110,36 +110,17 @@ impl Journal {
     /// Commits the changes of a file, or of a directory and its entries, that precede a sync, and
     /// the names of the directories that lead to it.
     pub(super) fn commit(&mut self, key: FileKey, ancestors: &[FileKey], sequence: u64) {
-        // The earlier changes of these files, of the entries of these directories, and of these
-        // names are committed too.
-        let (mut files, mut directories) = (BTreeSet::from([key]), BTreeSet::from([key]));
-        files.extend(ancestors);
-        let mut names = BTreeSet::new();
-        for index in (0..self.changes.len()).rev() {
-            let change = &self.changes[index];
-            let has_name = |name: &Name| {
-                directories.contains(&name.directory.key)
-                    || names.contains(&(name.directory.key, name.name.clone()))
-            };
-            let is_needed =
-                change.files().any(|it| files.contains(&it)) || change.names.iter().any(has_name);
-            if !is_needed || change.sequence > sequence {
-                continue;
-            }
-            files.extend(change.files());
-            for name in &change.names {
-                files.insert(name.directory.key);
-                names.insert((name.directory.key, name.name.clone()));
-                // A directory is emptied before it is removed.
-                let is_removed =
-                    |key: &FileKey| change.names.iter().all(|it| it.after != Some(*key));
-                directories.extend(name.before_key().filter(is_removed));
-            }
-            self.changes.remove(index);
+        let is_covered = |change: &&Change| {
+            change.files().any(|file| file == key || ancestors.contains(&file))
+                || change.names.iter().any(|name| name.directory.key == key)
+        };
+        let preceding = self.changes.iter().take_while(|change| change.sequence <= sequence);
+        if let Some(last) = preceding.filter(is_covered).last() {
+            self.commit_before(last.sequence);
         }
     }
 
-    /// Commits all changes that precede a sync.
+    /// Commits all changes up to a sequence number.
     pub(super) fn commit_before(&mut self, sequence: u64) {
         self.changes.retain(|change| change.sequence > sequence);
     }

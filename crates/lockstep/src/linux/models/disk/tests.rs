@@ -161,6 +161,9 @@ fn a_power_failure_leaves_what_was_synced() {
         ("mkdir d, create d/f, sync d/f, rename d e, put e/f a, sync e/f", "e/[f=a] log=one"),
         ("mkdir d, mkdir d/e, sync d/e, rename d f, sync f/e", "f/[e/[]] log=one"),
         ("mkdir d, sync d, rename d e, sync log", "d/[] log=one"),
+        // Names become durable in their order, but a sync of an older file covers no newer name.
+        ("create a, sync a, rename a b, create c, sync c, remove b", "b= c= log=one"),
+        ("create a, sync a, rename a b, put log two, sync log", "a= log=two"),
         // Data and names are written back after 30 to 35 seconds.
         ("wait 1, create new, put new a, wait 33", "log=one"),
         ("wait 1, create new, put new a, wait 34, put log two", "log=one new=a"),
