@@ -115,8 +115,9 @@ fn a_power_failure_lists_what_it_has_lost() {
     within_limit(|| {
         let host = Host::new();
         let script = "mkdir /run/app; echo 1 >/run/app/pid; sync; echo 2 >>/run/app/pid
-            printf 12345 >b/next; mv b/next b/new; sync b; echo more >>f; rm a/a/f
-            printf x >/test-nodes/n0/own; sync /test-nodes/n0/own; mv /test-nodes/n0/own /tmp/moved";
+            printf 12345 >b/next; mv b/next b/new; sync b; echo more >>f
+            printf x >/test-nodes/n0/own; sync /test-nodes/n0/own; mv /test-nodes/n0/own /tmp/moved
+            rm a/a/f";
         let mut process = Process::start(&host.script(script)).unwrap();
         while let Some(now_ns) = process.deadline_ns() {
             process.step(now_ns, b"", &mut Output::default()).unwrap();
