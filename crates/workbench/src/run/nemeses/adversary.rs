@@ -120,8 +120,8 @@ enum Phase {
         since: Time,
         coordinator: usize,
     },
-    /// It stays isolated until a write succeeds. Writes to sockets often resemble a round without
-    /// being one.
+    /// The first coordinator stays isolated until a client's write succeeds, because traffic on
+    /// sockets often resembles a round without being one.
     Confirming {
         since: Time,
     },

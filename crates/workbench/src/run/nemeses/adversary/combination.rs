@@ -157,7 +157,7 @@ impl Combination {
     fn congestion(setup: &Setup, random: &mut Random) -> Self {
         let step = setup.failover.mul_f64(STEP.0 + (STEP.1 - STEP.0) * random.f64());
         let delay = STEPS * step;
-        // After a step, the victim receives nothing for that long, and then needs a sign of life.
+        // After a step, the victim receives nothing for that long, and then needs a message.
         let pause = || Wait::fixed(step * 3 / 2);
         let mut remaining = vec![
             (Stage::Wake, Wait::fixed(delay / 2)),

@@ -78,7 +78,7 @@ pub(super) struct Style {
     pub(super) memory: f64,
     /// How many nodes may be under attack at once. Usually a minority.
     pub(super) max_victims: usize,
-    /// That of the plan.
+    /// The plan's revision.
     pub(super) revision: u32,
     /// For each of the next follow-ups, the last one first, whether it is interrupted. Before
     /// revision 4, each is decided at random.
