@@ -72,6 +72,8 @@ func serve(ip string, ips []string) {
 	}
 	settings := raft.DefaultConfig()
 	settings.LocalID, settings.LogLevel = raft.ServerID(ip), "INFO"
+	// By default, a leader that is demoted stops for good. Consul turns that off too.
+	settings.ShutdownOnRemove = false
 	store := must(boltdb.NewBoltStore("raft.db"))
 	logs := must(raft.NewLogCache(512, store))
 	snapshots := must(raft.NewFileSnapshotStore(".", 2, os.Stderr))
