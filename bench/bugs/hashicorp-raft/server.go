@@ -72,7 +72,7 @@ func serve(ip string, ips []string) {
 	}
 	settings := raft.DefaultConfig()
 	settings.LocalID, settings.LogLevel = raft.ServerID(ip), "INFO"
-	// By default, a leader that is demoted stops for good. Consul turns that off too.
+	// By default, Raft shuts down in a demoted leader. Consul also disables that.
 	settings.ShutdownOnRemove = false
 	store := must(boltdb.NewBoltStore("raft.db"))
 	logs := must(raft.NewLogCache(512, store))
