@@ -37,7 +37,7 @@ export SLURM_CONF="$files/slurm.conf"
 daemons=
 end() {
     # The node first, since it says goodbye to the controller.
-    for daemon in $daemons; do kill "$daemon" && wait "$daemon" || true; done
+    for daemon in $daemons; do { kill "$daemon" && wait "$daemon"; } || true; done
 }
 trap end EXIT
 trap "exit 1" INT TERM
