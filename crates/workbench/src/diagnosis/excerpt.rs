@@ -187,7 +187,8 @@ impl Excerpt {
                 {
                     last_reply = Some((Relevance::LastReply, (index, node, row)));
                 }
-                RowKind::Log if row.text.starts_with(LAUNCHER_PREFIX) => {}
+                RowKind::Log
+                    if row.text.starts_with(LAUNCHER_PREFIX) || log_text::is_blank(&row.text) => {}
                 RowKind::Log | RowKind::Request => {
                     if let Some((relevance, pattern)) = is_within.then(|| self.rate(&row)).flatten()
                         && patterns.insert((node, relevance, pattern))
@@ -253,4 +254,39 @@ impl Excerpt {
 /// The text that a step quotes, and whether it is a warning.
 fn message(row: &Row) -> (String, bool) {
     if row.kind == RowKind::Log { log_text::message(&row.text) } else { (row.text.clone(), false) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_blank_line_is_never_quoted() {
+        let worker = NodeId::from("worker");
+        let excerpt = Excerpt {
+            nodes: vec![worker.clone()],
+            origin: Time::ZERO,
+            values: Vec::new(),
+            end: None,
+            is_about_test: true,
+        };
+        let row = |(kind, text): (RowKind, &str)| Row {
+            time_us: Some(1_000),
+            sequence: 0,
+            kind,
+            host: Some(worker.clone()),
+            peer: None,
+            text: text.to_owned(),
+            payload_bytes: None,
+            mark: None,
+        };
+        for blank in ["", "   ", "[pool] ", "[2026-01-01 00:00:03,120: WARNING/Main] "] {
+            let rows =
+                [(RowKind::Log, "took a job"), (RowKind::Log, blank), (RowKind::Fault, "killed")];
+            let period = Time::ZERO..=Time::ZERO + Duration::from_secs(1);
+            let steps = excerpt.select(&mut rows.into_iter().map(row), period).steps;
+            let texts = Vec::from_iter(steps.iter().map(|step| step.text.as_str()));
+            assert_eq!(texts, ["worker logs took a job"], "{blank:?}");
+        }
+    }
 }

@@ -9,13 +9,22 @@ const WARNINGS: [&str; 7] = ["warn", "warning", "error", "fatal", "panic", "w", 
 
 /// The server's name in brackets and the message of a line, and whether its level is a warning.
 pub(crate) fn message(text: &str) -> (String, bool) {
-    let is_name = |end: &usize| text.starts_with('[') && !text[..*end].contains([' ', ':']);
-    let name_end = text.find("] ").filter(is_name).map_or(0, |end| end + 2);
-    let (server, rest) = text.split_at(name_end);
+    let (server, rest) = split_name(text);
     let (message, level) =
         of_json(rest).or_else(|| of_logfmt(rest)).unwrap_or_else(|| of_text(rest));
     let is_warning = |word: &str| WARNINGS.iter().any(|level| word.eq_ignore_ascii_case(level));
     (format!("{server}{message}"), level.split(|it: char| !it.is_alphanumeric()).any(is_warning))
+}
+
+/// Whether a line has nothing but a server's name, a time and a level.
+pub(crate) fn is_blank(text: &str) -> bool {
+    split_name(&message(text).0).1.trim().is_empty()
+}
+
+/// Splits a line after the server's name in brackets, if it has one.
+fn split_name(text: &str) -> (&str, &str) {
+    let is_name = |end: &usize| text.starts_with('[') && !text[..*end].contains([' ', ':']);
+    text.split_at(text.find("] ").filter(is_name).map_or(0, |end| end + 2))
 }
 
 /// The message and the level of `{"level":"warn","msg":"…"}`.
