@@ -91,8 +91,8 @@ impl Columns {
         (time_ns as i64).wrapping_sub(self.origin_ns.unwrap_or_default() as i64)
     }
 
-    /// The bytes of `/data/RUN`: the head as JSON, then the columns, wide ones
-    /// first.
+    /// The bytes of `/data/RUN`: the head as JSON, then the columns, wide ones first.
+    #[cfg_attr(not(unix), expect(dead_code, reason = "only Unix has the server"))]
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut out = self.head();
         let (messages, bars) = (&self.messages, &self.operations);
