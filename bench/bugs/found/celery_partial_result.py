@@ -2,9 +2,9 @@
 
     pip install 'celery[redis]==5.7.0' && python3 celery_partial_result.py
 
-A failed task's exception and traceback reach the worker through a pipe. If they exceed its 64 KiB, as a timeout of
-redis-py did in the sweep, the worker reads them in parts. A lost connection resets the event loop, which discards the
-first part. The worker then takes the next four bytes for the length of a message, and waits for the rest of it.
+A failed task's exception and traceback reach the worker through a pipe. If they exceed the pipe's 64 KiB, as a timeout
+error of redis-py can, the worker reads them in parts. A lost connection resets the event loop, which discards the first
+part. The worker then reads the next four bytes as the length of a message, and waits forever for that message.
 
 The script needs only Celery and `redis-server`, which it starts on loopback. It exits with status 1 if the worker is stuck.
 """
