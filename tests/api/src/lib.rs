@@ -39,6 +39,8 @@ mod release_5216ec8;
 mod release_c3093399;
 #[rustfmt::skip]
 mod release_c4487d78;
+#[rustfmt::skip]
+mod release_76cc6d45;
 
 /// c4487d78 had the crate `glomers-views`, which it declared internal. Only what `glomers` exported
 /// of it is recorded.

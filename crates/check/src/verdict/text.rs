@@ -296,7 +296,6 @@ impl fmt::Write for &Pen {
 
 /// An argument of [`text!`](crate::text!).
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct Part<'a> {
     pen: &'a Pen,
     text: Text,

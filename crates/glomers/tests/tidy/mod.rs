@@ -1,6 +1,7 @@
 //! Rules for the whole repository that can be checked from its files.
 
 mod builds;
+mod hidden;
 mod journal;
 mod modules;
 mod style;
