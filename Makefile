@@ -5,14 +5,15 @@
 # make run MAELSTROM=path      the same commands on Maelstrom
 # make challenges              run every challenge on the node that solves it
 # make debug                   show all runs at http://127.0.0.1:8080/
-# make test                    run every test
+# make test                    run the tests that need only Rust, make and a C compiler
+# make test-all                also run those with servers, browsers, other languages and long searches
 # make playground              build the web page that runs the workbench, in target/playground
 # make book                    build the book
 # make bench                   compare Glomers's speed with similar programs
 # make soak CASES=400000       compare the checkers with their definitions on this many histories of each family
 
 .DEFAULT_GOAL = help
-.PHONY: help run workbench build test soak challenges debug bench book playground
+.PHONY: help run workbench build test test-all soak challenges debug bench book playground
 
 help:
 	@sed -n 's/^# //p; /^$$/q' $(firstword $(MAKEFILE_LIST))
@@ -21,7 +22,13 @@ help:
 TARGET = $(or $(CARGO_TARGET_DIR),target)
 GLOMERS = $(TARGET)/release/glomers
 MAELSTROM ?= $(GLOMERS)
-BUILD = cargo build --release --config .config/quick-build.toml --no-default-features --package glomers
+
+# Builds programs as `cargo test` does, so that both share their work, and links them from $(TARGET)/release.
+# `cargo build --release` replaces such a link with an optimized program.
+define compile
+cargo build --workspace $(addprefix --bin ,$(1))
+@mkdir -p $(TARGET)/release && ln -sf $(addprefix ../debug/,$(1)) $(TARGET)/release
+endef
 
 # The nodes that solve challenges 1 to 6.
 SOLUTIONS = echo unique-ids broadcast g-counter kafka txn-rw-register
@@ -59,17 +66,20 @@ run: build
 
 workbench:
 	@test -x $(GLOMERS) || echo 'The first build takes a few minutes.'
-	$(BUILD)
+	$(call compile,glomers)
 
 build: workbench
 	$(if $(wildcard nodes/$(NODE)/src/main.rs),,$(error There is no node "$(NODE)". MODULE is one of: $(NODES). WORKLOAD takes a challenge, such as 3e))
-	$(BUILD) --package $(NODE)
+	$(call compile,$(NODE))
 
 test:
 	@tests/run
 
+test-all:
+	@tests/run --include-ignored
+
 challenges:
-	$(BUILD) $(addprefix --package ,$(SOLUTIONS))
+	$(call compile,glomers $(SOLUTIONS))
 	$(GLOMERS) challenge all
 
 debug: build

@@ -47,8 +47,7 @@ fn collect_playground() {
 /// Writes the pages as a Rust expression: a list of names and texts. A package from the registry
 /// comes without the book.
 fn collect_book(directory: &Path) {
-    // Debug builds may embed stale pages, so that editing a page does not trigger a rebuild.
-    if env::var("PROFILE").is_ok_and(|profile| profile == "release") {
+    if directory.exists() {
         println!("cargo::rerun-if-changed={}", directory.display());
     }
     // The playground serves the book separately.

@@ -14,7 +14,7 @@ fn listing(file: &str) -> PathBuf {
 /// The program of an example of this package.
 fn example(name: &str) -> PathBuf {
     // Cargo builds it with all tests, but not with one test program alone.
-    build(&["--package", env!("CARGO_PKG_NAME"), "--example", name]);
+    build(&["--example", name]);
     workbench_program().with_file_name("examples").join(name)
 }
 
@@ -42,6 +42,7 @@ fn proposed(ended: &Ended, command: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn a_workload_file_runs_in_real_time_and_is_stored_with_its_run() {
     let sandbox = Sandbox::new();
     let Some(queue) = node(&sandbox, "queue") else { return };
@@ -63,6 +64,7 @@ fn a_workload_file_runs_in_real_time_and_is_stored_with_its_run() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn a_lost_job_is_found_shrunk_and_replayed() {
     if !has_virtual_time() {
         return;
@@ -94,6 +96,7 @@ fn errors_in_a_workload_file_are_reported_before_the_run() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn a_program_with_a_workload_in_rust_has_the_whole_command_line() {
     if !has_virtual_time() {
         return;

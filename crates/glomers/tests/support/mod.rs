@@ -24,7 +24,7 @@ pub(crate) fn program(package: &str) -> String {
     static BUILT: OnceLock<()> = OnceLock::new();
     // Cargo builds the programs of other packages only on demand.
     BUILT.get_or_init(|| {
-        build(&["echo", "hostile", "lin-kv", "broadcast"].map(|node| ["--package", node]).concat());
+        build(&["echo", "hostile", "lin-kv", "broadcast"].map(|node| ["--bin", node]).concat());
     });
     workbench_program().with_file_name(package).display().to_string()
 }
@@ -61,7 +61,8 @@ pub(crate) fn build(what: &[&str]) {
     let profile = workbench_program().parent().expect("a program lies in a directory");
     let target = profile.parent().expect("a profile's directory lies in the target directory");
     let mut build = Command::new(env!("CARGO"));
-    build.args(["build", "--quiet", "--locked", "--target-dir"]).arg(target).args(what);
+    build.args(["build", "--quiet", "--locked", "--workspace"]).args(what);
+    build.arg("--target-dir").arg(target);
     if profile.ends_with("release") {
         build.arg("--release");
     }

@@ -7,12 +7,11 @@ use std::process::Command;
 
 use super::root;
 
-/// The crates that `make` compiles for the workbench and these nodes, each with its features.
-fn crates_with_features(nodes: &[String]) -> BTreeSet<String> {
+/// The crates that Cargo compiles for these options, each with its features.
+fn crates_with_features(options: &str) -> BTreeSet<String> {
     let output = Command::new(env!("CARGO"))
-        .args(["tree", "--locked", "--offline", "--no-default-features", "--package", "glomers"])
-        .args(["--edges", "normal,build", "--prefix", "none", "--format", "{p} {f}"])
-        .args(nodes.iter().flat_map(|node| ["--package", node]))
+        .args(["tree", "--locked", "--offline", "--prefix", "none", "--format", "{p} {f}"])
+        .args(options.split(' '))
         .current_dir(root())
         .output()
         .expect("cargo runs");
@@ -21,21 +20,19 @@ fn crates_with_features(nodes: &[String]) -> BTreeSet<String> {
     text.lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
 }
 
-/// A node that enabled another feature of a shared dependency would make `make run MODULE=…` and
-/// `make challenges` compile the whole workbench again.
 #[test]
-fn no_node_rebuilds_the_workbench() {
-    let nodes: Vec<String> = fs::read_dir(root().join("nodes"))
-        .expect("the directory is readable")
-        .map(|entry| entry.expect("the directory is readable"))
-        .filter(|entry| entry.path().join("src/main.rs").is_file())
-        .map(|entry| entry.file_name().to_string_lossy().into_owned())
-        .filter(|name| name != "hostile")
-        .collect();
-    let (alone, with_nodes) = (crates_with_features(&[]), crates_with_features(&nodes));
-    assert!(with_nodes.len() >= alone.len() + nodes.len(), "the nodes are missing: {with_nodes:?}");
-    let changed: Vec<&String> = alone.difference(&with_nodes).collect();
-    assert!(changed.is_empty(), "enable the nodes' features in crates/glomers too: {changed:?}");
+fn make_run_and_the_tests_share_their_dependencies() {
+    let tested = crates_with_features("--workspace");
+    for options in ["--workspace --edges no-dev", "-p glomers", "-p glomers-workbench"] {
+        let built = crates_with_features(options);
+        assert!(built.len() > 50, "only {} crates were found", built.len());
+        let rebuilt: Vec<&String> = built.difference(&tested).collect();
+        assert!(
+            rebuilt.is_empty(),
+            "`cargo test` enables more features of these crates than `cargo tree {options}` lists. \
+             Add those features to tests/features/Cargo.toml: {rebuilt:#?}"
+        );
+    }
 }
 
 /// Cargo builds only `tests/main.rs`, so the tests of an undeclared file would never run.
