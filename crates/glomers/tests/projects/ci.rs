@@ -73,3 +73,14 @@ fn ci_of_a_rust_project_installs_glomers_and_caches_its_build() {
     assert!(text.contains("working-directory: challenges/mine\n"), "{text}");
     assert!(text.contains("\n            challenges/mine/target\n"), "{text}");
 }
+
+/// An Action ignores the job's working directory, so its path starts at the repository's root.
+#[test]
+fn ci_of_a_service_uploads_only_its_pages() {
+    let sandbox = Sandbox::new();
+    fs::create_dir(sandbox.path().join(".git")).expect("writable");
+    sandbox.glomers("new wallet --cluster service").expect_code(0);
+    let text = fs::read_to_string(sandbox.path().join(".github/workflows/wallet.yml"));
+    let text = text.expect("it has a CI file");
+    assert!(text.ends_with("path: 'wallet/store/**/*.html'\n"), "{text}");
+}

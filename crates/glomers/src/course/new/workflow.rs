@@ -29,7 +29,20 @@ pub(super) fn of_service(
         "glomers sweep",
     ];
     let steps = commands.map(|command| format!("      - run: {command}\n")).concat();
-    job(directory, &(program(repository, source) + &steps))
+    job(directory, &(program(repository, source) + &steps + &upload_reports(directory)))
+}
+
+/// The step that keeps the pages of a failed job. The rest of the store has captured traffic.
+fn upload_reports(directory: Option<&str>) -> String {
+    let prefix = directory.map(|directory| format!("{directory}/")).unwrap_or_default();
+    format!(
+        "      - if: failure()\n        \
+         uses: actions/upload-artifact@v7\n        \
+         with:\n          \
+         name: glomers-reports\n          \
+         path: {}\n",
+        scalar(&format!("{prefix}store/**/*.html"))
+    )
 }
 
 /// A workflow whose only job checks out the repository, and runs `steps` in `directory`.
