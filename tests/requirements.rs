@@ -1,5 +1,8 @@
-//! Lets a test skip itself if it needs more than Rust, make and a C compiler. Test programs include
-//! this file as a module.
+//! Lets a test skip itself if the machine lacks something. Test programs include this file as a
+//! module.
+//!
+//! A test that needs more than Rust, make and a C compiler must have `#[ignore = "needs …"]`, which
+//! leaves it to `make test-all`.
 
 use std::fs::OpenOptions;
 use std::io::{self, Write};
@@ -32,10 +35,24 @@ fn record_skip(reason: &str) {
     }
 }
 
+/// Keeps `make test` independent of what else is installed.
+fn assert_is_ignored(requirement: &str) {
+    assert!(
+        ignored_option().is_some(),
+        "`make test` must not need {requirement}: add #[ignore = \"needs …\"] to this test"
+    );
+}
+
+/// The option with which this program runs ignored tests, if it does.
+fn ignored_option() -> Option<String> {
+    env::args().find(|option| ["--ignored", "--include-ignored"].contains(&option.as_str()))
+}
+
 /// A folder of recorded histories and verdicts, which are not part of the repository: below
 /// `GLOMERS_CONFORMANCE`, or below `shared/conformance` beside the checkout. Without it the calling
 /// test is skipped. `GLOMERS_CONFORMANCE=none` permits that despite `GLOMERS_NO_SKIPS`.
 pub(crate) fn recorded_verdicts(folder: &str) -> Option<PathBuf> {
+    assert_is_ignored("recorded verdicts");
     if env::var_os("GLOMERS_CONFORMANCE").is_some_and(|path| path == "none") {
         record_skip("GLOMERS_CONFORMANCE is none");
         return None;
@@ -55,6 +72,7 @@ pub(crate) fn recorded_verdicts(folder: &str) -> Option<PathBuf> {
 /// Whether a program is installed: whether it succeeds with `argument`, such as `--version`. If
 /// not, the calling test is skipped.
 pub(crate) fn is_installed(program: &str, argument: &str) -> bool {
+    assert_is_ignored(program);
     match Command::new(program).arg(argument).output() {
         Ok(output) if output.status.success() => return true,
         Ok(output) => {
@@ -85,6 +103,7 @@ pub(crate) fn ran_in_own_process() -> bool {
     let thread = thread::current();
     let output = Command::new(env::current_exe().expect("the test program has a path"))
         .args(["--exact", thread.name().expect("a test's thread has its name")])
+        .args(ignored_option())
         .env(IS_ALONE, "1")
         .output()
         .expect("the test program starts");

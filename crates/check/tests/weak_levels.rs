@@ -12,6 +12,7 @@ use crate::support::cases::{require, try_cases};
 use crate::support::definitions::{Keeps, Sees, Transactions};
 
 #[test]
+#[ignore = "needs recorded verdicts"]
 fn recorded_levels_are_ours() {
     let Some(folder) = recorded_verdicts("awdit") else { return };
     let verdicts = std::fs::read_to_string(folder.join("strongest-level.tsv")).expect("verdicts");

@@ -87,6 +87,7 @@ fn assert_witness(
 }
 
 #[test]
+#[ignore = "takes long"]
 fn cited_operations_stay_invalid_whichever_others_are_added() {
     let seeds = cases::numbers(50);
     let mut all = Vec::new();

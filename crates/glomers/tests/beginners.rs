@@ -441,6 +441,7 @@ fn check(case: &Case) -> Option<String> {
 }
 
 #[test]
+#[ignore = "needs Python and Go"]
 fn every_bug_is_reported_and_documented() {
     let languages = [
         (Language::Python, "python3", "--version"),

@@ -33,6 +33,7 @@ fn check(file: &Path, options: &str, level: &str) -> Ended {
 }
 
 #[test]
+#[ignore = "needs recorded verdicts"]
 fn bugs_of_databases_are_found_at_the_level_that_was_claimed() {
     let Some(folder) = recorded_verdicts("databases") else { return };
     for (name, options, holds, broken) in BUGS {

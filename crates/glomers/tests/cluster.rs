@@ -93,6 +93,7 @@ fn each_server_of_a_node_is_restarted_with_its_files() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_lost_write_is_found_shrunk_and_kept_until_the_file_is_fixed() {
     let Some(sandbox) = project() else { return };
     let fixed = format!("{SET}env.SYNC = 'always'\n{CLIENT}");
@@ -228,6 +229,7 @@ fn an_exception_in_a_client_is_an_unknown_outcome_without_a_warning() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_python_client_reconnects_after_an_exception_and_gets_its_arguments() {
     let Some(sandbox) = project().filter(|_| is_installed("python3", "--version")) else { return };
     sandbox
@@ -289,6 +291,7 @@ fn no_server_outlives_a_killed_workbench() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn gossip_by_udp_survives_faults_only_with_anti_entropy() {
     let Some(sandbox) = project().filter(|_| is_installed("python3", "--version")) else { return };
     sandbox.write("project/gossip.py", include_str!("nodes/udp_gossip.py"));

@@ -32,6 +32,7 @@ fn shape_of(text: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs recorded verdicts"]
 fn an_echo_run_has_the_recorded_keys_in_the_recorded_order() {
     let Some(folder) = recorded_verdicts("maelstrom") else { return };
     let recorded = fs::read_to_string(folder.join("echo-ok/results.edn")).expect("a recorded run");
@@ -75,6 +76,7 @@ const EXCEPTIONS: &[(&str, &str)] = &[
 ];
 
 #[test]
+#[ignore = "needs recorded verdicts"]
 fn the_checkers_results_have_the_recorded_keys_and_verdicts() {
     let Some(folder) = recorded_verdicts("maelstrom") else { return };
     let sandbox = Sandbox::new();

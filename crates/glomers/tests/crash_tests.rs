@@ -15,31 +15,37 @@ fn finds(traits: &str, steps: &[&str]) {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_node_that_never_syncs_is_killed_and_keeps_its_files() {
     finds("never-syncs adds-in-place", &["db restarts", "returned []"]);
 }
 
 #[test]
+#[ignore = "takes long"]
 fn one_write_fails() {
     finds("ignores-write-errors", &["fail write", "db is killed"]);
 }
 
 #[test]
+#[ignore = "takes long"]
 fn one_sync_fails_and_the_next_succeeds() {
     finds("leaves-holes", &["fail syncs on db", "syncs work again"]);
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_recovery_is_interrupted() {
     finds("recovers-in-place", &["db restarts", "returned []"]);
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_thread_stalls_before_a_kill() {
     finds("checkpoints-early", &["stalls before write(journal)", "db is killed"]);
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_correct_node_passes() {
     let Some(sandbox) = project() else { return };
     for (traits, is_crashed) in

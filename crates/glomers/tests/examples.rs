@@ -44,6 +44,7 @@ impl Example {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and Python"]
 fn the_service_credits_a_deposit_twice_unless_its_worker_uses_a_transaction() {
     let Some(service) = Example::new("service", "initdb", "psycopg2, pytest") else { return };
     service.glomers("sweep").expect_code(1).expect_said(&["`test-failed`", "== 100"]);
@@ -53,6 +54,7 @@ fn the_service_credits_a_deposit_twice_unless_its_worker_uses_a_transaction() {
 }
 
 #[test]
+#[ignore = "needs etcd and Python"]
 fn etcd_has_stale_reads_only_if_they_are_serializable() {
     let Some(etcd) = Example::new("etcd", "etcd", "http.client") else { return };
     etcd.assert_valid("--time-limit 8 --check-determinism");
@@ -60,6 +62,7 @@ fn etcd_has_stale_reads_only_if_they_are_serializable() {
 }
 
 #[test]
+#[ignore = "needs Redis and Python"]
 fn a_redis_failover_loses_writes_unless_the_client_waits_for_all_replicas() {
     let Some(redis) = Example::new("redis", "redis-server", "redis") else { return };
     redis.assert_valid("--check-determinism");
@@ -67,6 +70,7 @@ fn a_redis_failover_loses_writes_unless_the_client_waits_for_all_replicas() {
 }
 
 #[test]
+#[ignore = "needs NATS and Python"]
 fn a_power_failure_loses_jetstream_messages_unless_each_is_synced() {
     let Some(jetstream) = Example::new("jetstream", "nats-server", "nats") else { return };
     jetstream.assert_valid("--check-determinism");
@@ -74,6 +78,7 @@ fn a_power_failure_loses_jetstream_messages_unless_each_is_synced() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and Python"]
 fn postgresql_has_write_skew_at_repeatable_read_but_not_at_serializable() {
     let Some(postgresql) = Example::new("postgresql", "postgres", "psycopg2") else { return };
     postgresql.assert_valid("--check-determinism");
@@ -81,6 +86,7 @@ fn postgresql_has_write_skew_at_repeatable_read_but_not_at_serializable() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and Python"]
 fn a_power_failure_loses_only_asynchronous_postgresql_commits() {
     let Some(postgresql) = Example::new("postgresql", "postgres", "psycopg2") else { return };
     postgresql.assert_valid("--profile power-failure");

@@ -163,6 +163,7 @@ fn counted(trace: &[u8]) -> Counted {
 }
 
 #[test]
+#[ignore = "needs Perfetto"]
 fn a_trace_for_perfetto_has_every_operation_message_and_fault() {
     let sandbox = with_faults();
     let expected = expected(&sandbox);

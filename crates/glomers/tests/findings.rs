@@ -92,6 +92,7 @@ fn mistake(sandbox: &Sandbox, name: &str, options: &str) -> Ended {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn the_cause_of_a_mistake_is_named() {
     if !is_installed("python3", "--version") {
         return;
@@ -125,6 +126,7 @@ fn the_cause_of_a_mistake_is_named() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn equal_violations_are_reported_once() {
     if !is_installed("python3", "--version") {
         return;
@@ -142,6 +144,7 @@ fn equal_violations_are_reported_once() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn the_habits_of_libraries_are_allowed() {
     if !is_installed("python3", "--version") {
         return;
@@ -156,6 +159,7 @@ fn the_habits_of_libraries_are_allowed() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_log_of_an_earlier_run_is_named() {
     if !is_installed("python3", "--version") {
         return;
@@ -239,6 +243,7 @@ fn diagnosis(sandbox: &Sandbox) -> (Vec<u8>, Finding, Option<EvidenceKind>) {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn the_cause_is_named_in_any_encoding_and_a_repaired_node_passes() {
     if !is_installed("python3", "--version") || !has_virtual_time() {
         return;
@@ -259,6 +264,7 @@ fn the_cause_is_named_in_any_encoding_and_a_repaired_node_passes() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_replay_confirms_the_cause_for_a_program_whose_messages_are_opaque() {
     if !is_installed("python3", "--version") || !has_virtual_time() {
         return;

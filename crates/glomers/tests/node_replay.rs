@@ -108,6 +108,7 @@ fn a_restart_after_a_kill_can_be_replayed() {
 
 /// Replaying the node's earlier starts recreates its files.
 #[test]
+#[ignore = "needs Python"]
 fn earlier_starts_are_replayed_first_to_recreate_files() {
     if !is_installed("python3", "--version") || !has_virtual_time() {
         return;
@@ -147,6 +148,7 @@ fn a_debugger_gets_the_program_and_its_lines() {
 }
 
 #[test]
+#[ignore = "needs GDB"]
 fn gdb_reads_the_lines() {
     if !is_installed("gdb", "--version") {
         return;

@@ -26,6 +26,7 @@ fn headline_kind(sandbox: &Sandbox) -> String {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_python_node_echoes() {
     if !is_installed("python3", "--version") {
         return;
@@ -40,6 +41,7 @@ fn a_python_node_echoes() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_python_node_broadcasts_under_partitions() {
     if !is_installed("python3", "--version") {
         return;
@@ -54,6 +56,7 @@ fn a_python_node_broadcasts_under_partitions() {
 
 /// Each option of a workload finds a mistake that the workload doesn't find without it.
 #[test]
+#[ignore = "needs Python"]
 fn workload_options_expose_additional_bugs() {
     if !is_installed("python3", "--version") {
         return;
@@ -88,6 +91,7 @@ fn workload_options_expose_additional_bugs() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_python_node_finds_its_files_after_a_kill() {
     if !is_installed("python3", "--version") {
         return;
@@ -123,6 +127,7 @@ fn assert_own_assertion_is_reported(program: &Path) {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn the_assertions_of_a_python_node_are_reported() {
     if is_installed("python3", "--version") {
         assert_own_assertion_is_reported(&node("assertions.py"));
@@ -130,6 +135,7 @@ fn the_assertions_of_a_python_node_are_reported() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn the_assertions_of_a_go_node_are_reported_with_the_antithesis_sdk() {
     if !is_installed("go", "version") {
         return;
@@ -142,6 +148,7 @@ fn the_assertions_of_a_go_node_are_reported_with_the_antithesis_sdk() {
 }
 
 #[test]
+#[ignore = "needs Node.js"]
 fn a_javascript_node_forwards_requests_to_lin_kv() {
     if !is_installed("node", "--version") {
         return;
@@ -154,6 +161,7 @@ fn a_javascript_node_forwards_requests_to_lin_kv() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn a_node_in_go_on_the_official_library_counts_over_seq_kv() {
     if !is_installed("go", "version") {
         return;

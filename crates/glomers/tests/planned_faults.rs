@@ -22,7 +22,12 @@ fn shop(traits: &str, test: &str) -> Option<Sandbox> {
 }
 
 fn sweep(sandbox: &Sandbox, options: &str) -> Ended {
-    sandbox.glomers(format!("sweep --cluster shop.toml --stop-at-first --seeds 0..50 {options}"))
+    sweep_of(sandbox, 50, options)
+}
+
+fn sweep_of(sandbox: &Sandbox, seeds: u64, options: &str) -> Ended {
+    sandbox
+        .glomers(format!("sweep --cluster shop.toml --stop-at-first --seeds 0..{seeds} {options}"))
 }
 
 #[test]
@@ -37,12 +42,14 @@ fn a_lost_reply_is_found_shrunk_and_kept() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_service_must_recover_from_an_outage_that_its_test_does_not_survive() {
     let Some(sandbox) = shop("never-recovers", "") else { return };
     sweep(&sandbox, "").expect_code(1).expect_said(&["try later", "store down for 70 s"]);
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_finding_that_needs_a_power_failure_names_the_key_that_prevents_it() {
     let Some(sandbox) = shop("never-syncs", "") else { return };
     let said = ["an order is lost", "`volatile = true` in [host.store]"];
@@ -52,25 +59,28 @@ fn a_finding_that_needs_a_power_failure_names_the_key_that_prevents_it() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn the_test_runs_beside_itself() {
     let Some(sandbox) = shop("tickets", "") else { return };
     sweep(&sandbox, "").expect_code(1).expect_said(&["issued twice", "concurrent executions"]);
 }
 
+/// `blame.rs` has a table test of the rules. Only the suites need the longest outages here.
 #[test]
+#[ignore = "takes long"]
 fn a_correct_service_passes_whatever_its_test_tolerates() {
-    for (traits, keys, said) in [
-        ("suite", "", "api 600 s, store 600 s"),
-        ("exclusive", "", "fails beside itself"),
-        ("fragile", "", "× exited with status 1: no answer"),
-        ("fragile suite", "allow-failure = true", "no answer"),
-        ("", "repeat = false", "`repeat = false`"),
+    for (traits, keys, seeds, said) in [
+        ("suite", "", 50, "api 600 s, store 600 s"),
+        ("exclusive", "", 12, "fails beside itself"),
+        ("fragile", "", 12, "× exited with status 1: no answer"),
+        ("fragile suite", "allow-failure = true", 50, "no answer"),
+        ("", "repeat = false", 12, "`repeat = false`"),
     ] {
         let Some(sandbox) = shop(traits, keys) else { return };
-        sweep(&sandbox, "").expect_code(0).expect_said(&[said]);
+        sweep_of(&sandbox, seeds, "").expect_code(0).expect_said(&[said]);
     }
     let Some(sandbox) = shop("fragile suite", "") else { return };
-    sweep(&sandbox, "").expect_code(2).expect_said(&["`allow-failure = true`"]);
+    sweep_of(&sandbox, 12, "").expect_code(2).expect_said(&["`allow-failure = true`"]);
 }
 
 #[test]
@@ -86,14 +96,15 @@ fn allow_failure_excuses_a_wrong_answer_only_if_it_is_listed() {
 #[test]
 fn shards_and_json_have_the_same_coverage() {
     let Some(sandbox) = shop("", "") else { return };
-    let ended = sweep(&sandbox, "--format json");
+    let ended = sweep_of(&sandbox, 8, "--format json");
     let results: Value = ended.expect_code(0).stdout.parse().expect("it is JSON");
     let runs = &results["coverage"]["planned-runs"];
-    assert_eq!((&runs["tried"], &runs["left"]), (&runs["known"], &0.into()), "{results}");
+    let [tried, left, known] = ["tried", "left", "known"].map(|key| runs[key].as_u64().unwrap());
+    assert_eq!((tried, tried + left), (6, known), "{results}");
     let page = std::fs::read_to_string(sandbox.store().join("sweep.html")).expect("it is written");
     assert_eq!(runs["tried"], page.matches("<td class=\"valid\">").count());
     for shard in [1, 2] {
-        sweep(&sandbox, &format!("--shard {shard}/2 --out {shard}")).expect_code(0);
+        sweep_of(&sandbox, 8, &format!("--shard {shard}/2 --out {shard}")).expect_code(0);
     }
     let merged = sandbox.glomers("merge 1 2").stdout;
     assert!(

@@ -159,6 +159,7 @@ fn scripts_run_only_on_the_page_of_a_run_with_a_journal_and_only_ours() {
 }
 
 #[test]
+#[ignore = "needs Node.js"]
 fn the_unit_tests_of_the_scripts_pass() {
     if !is_installed("node", "--version") {
         return;

@@ -33,6 +33,7 @@ fn lines_that_stay(written: &str) -> impl Iterator<Item = &str> {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn the_progress_stays_below_all_that_is_printed_and_leaves_no_copy() {
     if !is_installed("python3", "--version") {
         return;
@@ -91,6 +92,7 @@ for count, line in enumerate(sys.stdin):
 "#;
 
 #[test]
+#[ignore = "needs Python"]
 fn a_failed_run_fits_on_one_screen_and_ends_with_its_verdict() {
     if !is_installed("python3", "--version") || !has_virtual_time() {
         return;

@@ -122,6 +122,7 @@ fn a_cut_or_missing_capture_is_reported_and_leaves_the_sizes() {
 }
 
 #[test]
+#[ignore = "needs tshark"]
 fn wireshark_reassembles_an_export_without_complaints() {
     if !is_installed("tshark", "--version") {
         return;
@@ -142,6 +143,7 @@ fn wireshark_reassembles_an_export_without_complaints() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_sweep_shows_each_failure_with_its_seeds_and_their_commands() {
     let Some(sandbox) = till() else { return };
     let ended = sandbox.glomers("sweep till.toml -j 2 --seeds 0..24 --format json");

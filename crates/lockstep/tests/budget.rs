@@ -54,6 +54,7 @@ fn a_loop_of_handled_faults_is_stopped() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn a_go_loop_that_allocates_is_stopped() {
     within_limit(|| drop(go_program("allocates").map(exceed_budget)));
 }

@@ -18,6 +18,7 @@ pub(crate) fn assert_same_either_way(program: &Program) -> [u64; 2] {
 }
 
 #[test]
+#[ignore = "needs other languages"]
 fn runtimes_see_the_same_with_fewer_system_calls() {
     within_limit(|| {
         for language in ["c", "go", "python", "node", "java", "ruby"] {

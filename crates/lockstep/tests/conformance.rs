@@ -13,11 +13,13 @@ macro_rules! test_in_each_environment {
         }
 
         #[test]
+        #[ignore = "needs root"]
         fn as_an_ordinary_user() {
             crate::conformance::Environment::OrdinaryUser.run(&$program, $check);
         }
 
         #[test]
+        #[ignore = "needs root"]
         fn as_root_in_a_container() {
             crate::conformance::Environment::Container.run(&$program, $check);
         }

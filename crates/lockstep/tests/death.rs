@@ -13,7 +13,7 @@ const VICTIM: &str = "LOCKSTEP_TEST_VICTIM";
 /// Runs in a child process, which the next test kills.
 #[test]
 #[ignore = "not a test: the next test runs it as a child process"]
-fn a_victim_holds_a_program() {
+fn child_process_victim() {
     let Some(path) = env::var_os(VICTIM) else { return };
     let mut process = Process::start(&behavior("leaves-children")).unwrap();
     let mut sleeper = Process::start(&behavior("fork-bomb").variable(VICTIM, &path)).unwrap();
@@ -32,7 +32,7 @@ fn the_death_of_the_supervisor_kills_its_programs() {
         let directory = tempfile::tempdir().unwrap();
         let ready = directory.path().join("ready");
         let mut victim = Command::new(env::current_exe().unwrap())
-            .args(["--ignored", "--exact", "death::a_victim_holds_a_program"])
+            .args(["--ignored", "--exact", "death::child_process_victim"])
             .env(VICTIM, &ready)
             .stdout(Stdio::null())
             .spawn()

@@ -8,6 +8,7 @@ use crate::support::{SECOND_NS, enter_container, go_program, run_with, within_li
 const INPUTS: [(u64, &str); 2] = [(SECOND_NS * 5 / 4, "one\n"), (SECOND_NS * 15 / 4, "two\n")];
 
 #[test]
+#[ignore = "needs Go"]
 fn input_is_handled_on_time_whatever_another_goroutine_does() {
     within_limit(|| {
         let Some(program) = go_program("event_loop") else { return };
@@ -27,6 +28,7 @@ fn input_is_handled_on_time_whatever_another_goroutine_does() {
 
 #[test]
 #[cfg(target_arch = "x86_64")]
+#[ignore = "needs Go"]
 fn a_message_takes_one_trap() {
     within_limit(|| {
         let Some(program) = go_program("event_loop") else { return };
@@ -42,6 +44,7 @@ fn a_message_takes_one_trap() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn other_programs_keep_a_blocking_input() {
     within_limit(|| {
         let Some(program) = go_program("event_loop") else { return };
@@ -54,6 +57,7 @@ fn other_programs_keep_a_blocking_input() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn a_container_changes_nothing() {
     within_limit(|| {
         let Some(program) = go_program("event_loop") else { return };
@@ -69,6 +73,7 @@ fn a_container_changes_nothing() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn a_read_that_bypasses_the_poller_behaves_as_usual() {
     within_limit(|| {
         let Some(program) = go_program("event_loop") else { return };

@@ -14,6 +14,7 @@ use crate::support::{behavior, children, descriptor_count, within_limit};
 const RUNS: usize = 200;
 
 #[test]
+#[ignore = "takes long"]
 fn hundreds_of_runs_leave_nothing_behind() {
     // It counts the children and descriptors of the whole process.
     if ran_in_own_process() {
@@ -52,6 +53,7 @@ fn hundreds_of_runs_leave_nothing_behind() {
 /// On a busy machine, the watchdog's SIGSTOP can interrupt a `fork`. Here it is sent all the time.
 #[test]
 #[expect(clippy::disallowed_methods, reason = "the signals are paced in real time")]
+#[ignore = "takes long"]
 fn an_interrupted_fork_leaves_no_child_behind() {
     if ran_in_own_process() {
         return;

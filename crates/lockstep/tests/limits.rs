@@ -74,6 +74,7 @@ fn another_root_is_a_limit_only_if_linux_would_permit_it() {
 }
 
 #[test]
+#[ignore = "needs Go and tools that change the user"]
 fn entrypoints_drop_their_privileges_without_a_notice() {
     within_limit(|| {
         if !is_root() {

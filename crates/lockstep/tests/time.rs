@@ -124,6 +124,7 @@ fn a_busy_timer_shows_in_the_counters() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn short_sleeps_in_a_row_are_exact() {
     within_limit(|| {
         assert_eq!(run(&behavior("short-sleeps")).stdout, "0.000020 0.040000 0.040000\n");
@@ -135,6 +136,7 @@ fn short_sleeps_in_a_row_are_exact() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn an_idle_go_program_rarely_wakes() {
     within_limit(|| {
         let Some(program) = race("go") else { return };
@@ -154,6 +156,7 @@ fn an_idle_go_program_rarely_wakes() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn a_go_program_replies_immediately() {
     within_limit(|| {
         let Some(program) = go_program("answers") else { return };

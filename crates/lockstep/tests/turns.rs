@@ -47,26 +47,31 @@ fn racing_c_threads_are_deterministic() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn racing_goroutines_are_deterministic() {
     assert_seed_decides("go", &["slept 5s\n", "got early\n", "got late\n"]);
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn racing_python_threads_are_deterministic() {
     assert_seed_decides("python", &["slept 5.0\nwaited 8.75\n", "got early\ngot late\n"]);
 }
 
 #[test]
+#[ignore = "needs Node.js"]
 fn timer_chains_in_node_js_are_deterministic() {
     assert_seed_decides("node", &["waited 5000\ngot early\ngot late\n"]);
 }
 
 #[test]
+#[ignore = "needs Java"]
 fn racing_java_threads_are_deterministic() {
     assert_seed_decides("java", &["slept 5000\n", "got early\ngot late\n"]);
 }
 
 #[test]
+#[ignore = "needs Ruby"]
 fn racing_ruby_threads_are_deterministic() {
     assert_seed_decides("ruby", &["slept 5.0\n", "got early\ngot late\n"]);
 }

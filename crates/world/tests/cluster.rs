@@ -138,7 +138,7 @@ impl Cluster {
                     .expect("the name is free")
             }
             ClockKind::Virtual | ClockKind::Real => {
-                self.add_program(id, &role_command("cluster::server_role"))
+                self.add_program(id, &role_command("cluster::child_process_server"))
             }
         }
     }
@@ -301,7 +301,7 @@ pub(crate) fn role_command(role: &str) -> String {
 
 #[test]
 #[ignore = "not a test: other tests run it as a child process"]
-fn server_role() {
+fn child_process_server() {
     let stdout = std::fs::OpenOptions::new()
         .write(true)
         .open("/dev/fd/3")

@@ -17,8 +17,10 @@ fn what_a_program_sends_by_tcp_arrives_at_the_same_time_in_every_run() {
     in_lockstep(|| {
         let run = || {
             let mut cluster = Cluster::without_nodes(simulated(1), Journal::in_memory());
-            for (node, role) in [("n0", "connected::server_role"), ("n1", "connected::client_role")]
-            {
+            for (node, role) in [
+                ("n0", "connected::child_process_server"),
+                ("n1", "connected::child_process_client"),
+            ] {
                 cluster.add_program(node.into(), &role_command(role));
             }
             cluster.settle(Duration::from_secs(10));
@@ -55,7 +57,7 @@ fn print(node: &str, number: usize) {
 #[test]
 #[ignore = "not a test: other tests run it as a child process"]
 #[expect(clippy::disallowed_methods, reason = "it sleeps in virtual time")]
-fn server_role() {
+fn child_process_server() {
     let listener = TcpListener::bind("127.0.0.1:0").expect("there is a free port");
     let port = listener.local_addr().expect("it is bound").port();
     fs::write("port.new", port.to_string())
@@ -73,7 +75,7 @@ fn server_role() {
 #[test]
 #[ignore = "not a test: other tests run it as a child process"]
 #[expect(clippy::disallowed_methods, reason = "it sleeps in virtual time")]
-fn client_role() {
+fn child_process_client() {
     thread::sleep(Duration::from_secs(1));
     let port = fs::read_to_string("port")
         .expect("the server has begun")

@@ -199,12 +199,12 @@ fn orphans_are_reaped_during_the_run() {
 
 #[test]
 fn a_world_that_is_killed_takes_the_whole_family_with_it() {
-    kill_host_of("lifetime::host_role");
+    kill_host_of("lifetime::child_process_host");
 }
 
 #[test]
 #[ignore = "not a test: other tests run it as a child process"]
-fn host_role() {
+fn child_process_host() {
     let (cluster, pids) = start_family();
     forward_and_wait(cluster, &pids);
 }

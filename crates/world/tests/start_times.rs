@@ -20,7 +20,7 @@ fn clocks_at_start(startup: Startup, seed: u64) -> Vec<Clocks> {
     let options = WorldOptions { startup, ..simulated(seed) };
     let mut cluster = Cluster::without_nodes(options, Journal::hash_only());
     for _ in 0..2 {
-        let script = role_command("start_times::clock_role");
+        let script = role_command("start_times::child_process_clock");
         let hosts = ["n0", "n1", "n2"].map(|id| cluster.add_program(NodeId::from(id), &script));
         cluster.turn_until(|world| hosts.iter().all(|host| !world.is_alive(*host)));
     }
@@ -58,7 +58,7 @@ fn simultaneous_starts_are_at_the_first_instant_of_2026() {
 #[test]
 #[ignore = "not a test: other tests run it as a child process"]
 #[expect(clippy::disallowed_methods, reason = "it reports its clocks")]
-fn clock_role() {
+fn child_process_clock() {
     let unix_time = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH);
     eprintln!("{} {:?}", unix_time.expect("it is after 1970").as_millis(), Instant::now());
 }

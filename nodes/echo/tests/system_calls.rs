@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 use crate::requirements::is_installed;
 
 #[test]
+#[ignore = "needs strace"]
 fn an_unbatched_message_costs_one_read_and_one_write() {
     // Tracing `true` also shows that this machine permits tracing.
     if !is_installed("strace", "true") {

@@ -135,6 +135,7 @@ fn chapter_1() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn chapter_2() {
     let fewer = unique_ids().rate_hz(50.0).time_limit(5 * SECOND);
     shown("2-failure", &report(&fewer.run(naive::UniqueIds::router)));
@@ -153,6 +154,7 @@ fn chapters_3a_to_3c() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn chapter_3d() {
     let shorter = low_latency().time_limit(2 * SECOND);
     shown("3d-failure", &explained(&shorter.run(naive::Flood::router)));
@@ -161,6 +163,7 @@ fn chapter_3d() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn chapter_3e() {
     shown("3e-failure", &explained(&low_traffic().run(fast)));
     shown("3e-fixed", &metrics(&low_traffic().run(batched)));
@@ -175,6 +178,7 @@ fn chapter_4() {
 
 /// With long-tailed latency, some writes arrive after they have timed out, and after later writes.
 #[test]
+#[ignore = "takes long"]
 fn the_counter_of_chapter_4_loses_nothing_to_late_writes() {
     let late = g_counter()
         .rate_hz(20.0)
@@ -190,6 +194,7 @@ fn the_counter_of_chapter_4_loses_nothing_to_late_writes() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn chapter_5a() {
     let shorter = kafka(1).rate_hz(100.0).time_limit(5 * SECOND);
     shown("5a-failure", &report(&shorter.run(naive::OffByOne::router)));
@@ -197,6 +202,7 @@ fn chapter_5a() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn chapters_5b_and_5c() {
     let shorter = kafka(2).rate_hz(100.0).time_limit(5 * SECOND);
     shown("5b-failure", &report(&shorter.run(naive::OwnLogs::router)));
@@ -206,6 +212,7 @@ fn chapters_5b_and_5c() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn chapter_6a() {
     let shorter = txn(1, "read-uncommitted").rate_hz(100.0).time_limit(5 * SECOND);
     shown("6a-failure", &report(&shorter.run(naive::WritesFirst::router)));
@@ -213,6 +220,7 @@ fn chapter_6a() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn chapters_6b_and_6c() {
     let shorter = |models| txn(2, models).rate_hz(100.0).time_limit(5 * SECOND);
     let cut =

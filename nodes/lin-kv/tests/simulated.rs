@@ -61,16 +61,19 @@ fn check(simulation: &Simulation) {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn registers_are_linearizable_under_partitions() {
     check(&under(&["partition"]));
 }
 
 #[test]
+#[ignore = "takes long"]
 fn registers_are_linearizable_under_pauses() {
     check(&under(&["pause"]));
 }
 
 #[test]
+#[ignore = "takes long"]
 fn registers_are_linearizable_on_a_bad_network() {
     check(&under(&["loss", "duplication", "reordering", "slow", "flaky", "one-way"]));
 }
@@ -87,11 +90,13 @@ fn a_leader_is_soon_found_when_the_faults_are_over() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn all_nodes_may_be_killed_at_once() {
     check(&killed(&["kill"], "all", KillStorage::Kept));
 }
 
 #[test]
+#[ignore = "takes long"]
 fn all_machines_may_lose_power_at_once() {
     check(&killed(&["kill", "partition"], "all,one", KillStorage::UnsyncedLost));
 }
@@ -102,11 +107,13 @@ fn writes_may_be_torn() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_node_may_lose_its_disk() {
     check(&killed(&["kill"], "one", KillStorage::Lost));
 }
 
 #[test]
+#[ignore = "takes long"]
 fn nodes_may_join_and_leave() {
     check(&under(&["membership"]));
     check(&killed(&["membership", "kill", "partition", "pause"], "one", KillStorage::UnsyncedLost));

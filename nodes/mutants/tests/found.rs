@@ -1,8 +1,8 @@
 //! A sweep finds every mutant, and raises no alarm for the original nodes.
 //!
-//! `GLOMERS_MUTANTS=all cargo test --release -p mutants -- --nocapture` tries all mutants, and
-//! prints how many seeds each took. `GLOMERS_MUTANTS=kafka/` tries those of one node, and by
-//! default one mutant per node is tried.
+//! `GLOMERS_MUTANTS=all cargo test --release -p mutants -- --include-ignored --nocapture` tries
+//! all mutants, and prints how many seeds each took. `GLOMERS_MUTANTS=kafka/` tries those of one
+//! node, and by default one mutant per node is tried.
 //! `GLOMERS_SEEDS` sets the number of seeds for the originals.
 
 use std::io::{Write, stdout};
@@ -24,6 +24,7 @@ fn every_mutant_is_found() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn the_originals_make_progress_and_raise_no_alarm() {
     let is_tried = |original: &&Subject| MUTANTS.iter().any(|mutant| mutant.node == original.node);
     for Subject { node, run, .. } in ORIGINALS.iter().filter(is_tried) {

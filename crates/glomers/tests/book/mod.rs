@@ -125,6 +125,7 @@ fn every_anomaly_is_explained() {
 }
 
 #[test]
+#[ignore = "needs Go and Python"]
 fn every_command_does_what_the_page_says() {
     if !has_virtual_time()
         || !is_installed("python3", "--version")
@@ -140,6 +141,7 @@ fn every_command_does_what_the_page_says() {
 }
 
 #[test]
+#[ignore = "needs etcd and Python"]
 fn every_command_on_real_servers_does_what_the_page_says() {
     if has_virtual_time()
         && is_installed("python3", "--version")

@@ -64,6 +64,7 @@ const USER: &str = "(async () => {
 })()";
 
 #[test]
+#[ignore = "needs Chromium, Node.js and Python"]
 fn a_message_that_is_chosen_by_keyboard_is_the_only_one_that_its_fault_loses() {
     if !has_browser() || ran_in_own_process() {
         return;

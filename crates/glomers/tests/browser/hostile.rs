@@ -21,6 +21,7 @@ for line in sys.stdin:
 "#;
 
 #[test]
+#[ignore = "needs Chromium, Node.js and Python"]
 fn nothing_of_a_node_becomes_markup_and_the_file_holds_what_the_server_sends() {
     if !has_browser() || ran_in_own_process() {
         return;

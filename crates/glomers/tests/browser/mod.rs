@@ -95,6 +95,7 @@ fn page_of_last(sandbox: &Sandbox, workload: &str) -> String {
 const LOCAL: &str = include_str!("local.py");
 
 #[test]
+#[ignore = "needs Chromium, Node.js and Python"]
 fn the_page_of_an_invalid_run_of_each_workload_says_why() {
     if !has_browser() || ran_in_own_process() {
         return;
@@ -169,6 +170,7 @@ fn the_page_of_an_invalid_run_of_each_workload_says_why() {
 }
 
 #[test]
+#[ignore = "needs Chromium, Node.js and Python"]
 fn the_page_answers_its_address_the_pointer_and_the_keys() {
     if !has_browser() || ran_in_own_process() {
         return;

@@ -5,6 +5,7 @@ use std::path::Path;
 use super::*;
 
 #[test]
+#[ignore = "needs Chromium, Node.js and Python"]
 fn a_run_that_is_not_valid_has_its_page_as_one_file() {
     if !has_browser() || ran_in_own_process() {
         return;

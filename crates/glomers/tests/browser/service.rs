@@ -64,6 +64,7 @@ fn has_password(page: &str) -> bool {
 }
 
 #[test]
+#[ignore = "needs Chromium, Node.js and Python"]
 fn the_page_of_a_service_opens_at_the_fault_and_shows_payloads_only_as_text() {
     if !has_browser() || ran_in_own_process() {
         return;

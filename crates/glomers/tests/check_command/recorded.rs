@@ -21,6 +21,7 @@ fn checked(folder: &Path, table: &str, options: &str) -> Vec<(Vec<String>, Value
 }
 
 #[test]
+#[ignore = "needs recorded verdicts"]
 fn etcd_and_key_value_histories_are_recognized_and_have_their_recorded_verdicts() {
     let Some(folder) = recorded_verdicts("porcupine") else { return };
     for (row, result) in checked(&folder, "verdicts.tsv", "") {
@@ -31,6 +32,7 @@ fn etcd_and_key_value_histories_are_recognized_and_have_their_recorded_verdicts(
 }
 
 #[test]
+#[ignore = "needs recorded verdicts"]
 fn knossos_histories_have_their_recorded_verdicts() {
     let Some(folder) = recorded_verdicts("knossos") else { return };
     for (row, result) in checked(&folder, "verdicts.tsv", "--checker cas-register --initial 0") {
@@ -42,6 +44,7 @@ fn knossos_histories_have_their_recorded_verdicts() {
 }
 
 #[test]
+#[ignore = "needs recorded verdicts"]
 fn awdit_histories_have_their_recorded_levels() {
     let Some(folder) = recorded_verdicts("awdit") else { return };
     // What AWDIT calls read committed is monotonic atomic view. Its levels all keep the order of
@@ -67,6 +70,7 @@ fn awdit_histories_have_their_recorded_levels() {
 }
 
 #[test]
+#[ignore = "needs recorded verdicts"]
 fn elles_cases_have_their_recorded_verdicts() {
     let Some(folder) = recorded_verdicts("elle") else { return };
     let cases =

@@ -36,6 +36,7 @@ fn the_manual_covers_every_command_and_option() {
 }
 
 #[test]
+#[ignore = "needs Bash"]
 fn a_shell_completes_commands_options_and_values() {
     if !is_installed("bash", "--version") {
         return;

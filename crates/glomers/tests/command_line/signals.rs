@@ -109,6 +109,7 @@ fn sigusr1_prints_the_status() {
 }
 
 #[test]
+#[ignore = "needs Node.js"]
 fn the_npm_wrapper_forwards_signals() {
     if !is_installed("node", "--version") {
         return;

@@ -55,6 +55,7 @@ fn rust_sources_are_those_in_cargos_dependency_file() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn go_sources_are_those_in_the_binary() {
     if !is_installed("go", "version") {
         return;

@@ -90,6 +90,7 @@ const FILES_LIMIT_BYTES: u64 = 128 << 20;
 const OUTPUT_LIMIT_BYTES: usize = 16 << 20;
 
 #[test]
+#[ignore = "takes long"]
 fn every_kind_ends_in_time_within_its_bounds_and_leaves_nothing() {
     let survived = SURVIVED.iter().map(|kind| (*kind, None, &[][..]));
     let kinds =
@@ -115,6 +116,7 @@ fn every_kind_ends_in_time_within_its_bounds_and_leaves_nothing() {
 
 /// These messages fill every buffer that holds message bodies, however fast the machine is.
 #[test]
+#[ignore = "takes long"]
 fn the_report_of_a_flood_is_written_in_bounded_memory() {
     let sandbox = Sandbox::new();
     let mut command = sandbox.command(hostile("15000-large-messages", "--recovery-time 0"));

@@ -6,6 +6,7 @@ use super::{can_try, make, new_project};
 use crate::support::Sandbox;
 
 #[test]
+#[ignore = "needs Python"]
 fn commands_test_the_skeleton_and_not_the_bundled_node() {
     if !can_try("python3", "--version") {
         return;

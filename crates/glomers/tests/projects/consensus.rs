@@ -64,6 +64,7 @@ fn failure(sandbox: &Sandbox) -> String {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn the_python_solution_passes_7b_and_recovers_from_kills() {
     let Some(sandbox) = project() else { return };
     challenge(&sandbox, "7b").expect_code(0).expect_said(&["Next is 7c"]);
@@ -72,6 +73,7 @@ fn the_python_solution_passes_7b_and_recovers_from_kills() {
 }
 
 #[test]
+#[ignore = "needs Node.js"]
 fn the_javascript_solution_survives_partitions_and_kills() {
     if !can_try("node", "--version") {
         return;
@@ -85,6 +87,7 @@ fn the_javascript_solution_survives_partitions_and_kills() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_fixed_leader_passes_7a_but_not_7b() {
     let Some(sandbox) = project() else { return };
     rewrite(&sandbox, |_| forwarder("n2", "True"));
@@ -93,6 +96,7 @@ fn a_fixed_leader_passes_7a_but_not_7b() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_node_that_refuses_requests_or_uses_a_service_does_not_pass() {
     let Some(sandbox) = project() else { return };
     for (target, executes, kind) in [
@@ -107,6 +111,7 @@ fn a_node_that_refuses_requests_or_uses_a_service_does_not_pass() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_store_that_confuses_keys_does_not_pass_7a() {
     let Some(sandbox) = project() else { return };
     let cas_creates = "    if request['type'] == 'cas':\n        \
@@ -121,6 +126,7 @@ fn a_store_that_confuses_keys_does_not_pass_7a() {
 
 /// The first run of 7b has no latency, so it accepts both mistakes.
 #[test]
+#[ignore = "needs Python"]
 fn raft_needs_random_timeouts_and_indefinite_errors_for_7b() {
     for (right, wrong, kind) in [
         ("random.uniform(1, 2)", "1", "stats"),
@@ -137,6 +143,7 @@ fn raft_needs_random_timeouts_and_indefinite_errors_for_7b() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn raft_without_storage_does_not_pass_7c() {
     let Some(sandbox) = project() else { return };
     rewrite(&sandbox, |text| {
@@ -148,6 +155,7 @@ fn raft_without_storage_does_not_pass_7c() {
 
 /// Only the sweep discards data that was not synced.
 #[test]
+#[ignore = "needs Python"]
 fn raft_that_never_syncs_fails_the_sweep_of_7c() {
     let Some(sandbox) = project() else { return };
     let library = sandbox.path().join("python-7a/node.py");

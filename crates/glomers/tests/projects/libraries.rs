@@ -165,6 +165,7 @@ fn assert_language_works(language: &str, file: &str, text: &str, build: &str, pr
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn in_python() {
     if can_try("python3", "--version") {
         assert_language_works("python", "lin_kv.py", PYTHON, "", "lin_kv.py");
@@ -172,6 +173,7 @@ fn in_python() {
 }
 
 #[test]
+#[ignore = "needs Node.js"]
 fn in_javascript() {
     if can_try("node", "--version") {
         assert_language_works("javascript", "lin_kv.js", JAVASCRIPT, "", "lin_kv.js");
@@ -179,6 +181,7 @@ fn in_javascript() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn in_go() {
     if can_try("go", "version") {
         assert_language_works("go", "main.go", GO, "go build -o build/node .", "build/node");
@@ -186,6 +189,7 @@ fn in_go() {
 }
 
 #[test]
+#[ignore = "needs Java"]
 fn in_java() {
     if can_try("javac", "--version") {
         let build = "javac -d build LinKv.java Node.java Json.java";
@@ -194,6 +198,7 @@ fn in_java() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn in_real_time() {
     if can_try("python3", "--version") {
         let sandbox = Sandbox::new();
@@ -204,6 +209,7 @@ fn in_real_time() {
 
 /// The node forgets its count, and contradicts what it reported before the kill.
 #[test]
+#[ignore = "needs Python"]
 fn a_conflict_across_a_restart_is_explained_shrunk_and_kept() {
     if !can_try("python3", "--version") {
         return;
@@ -229,6 +235,7 @@ fn a_conflict_across_a_restart_is_explained_shrunk_and_kept() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn an_unusable_state_is_a_warning_and_an_unreadable_assertion_makes_the_run_unknown() {
     if !can_try("python3", "--version") {
         return;

@@ -47,6 +47,7 @@ fn assert_named(number: &str) {
 macro_rules! mistakes {
     ($($name:ident $number:literal),*) => {
         $(#[test]
+        #[ignore = "needs Node.js"]
         fn $name() {
             assert_named($number);
         })*

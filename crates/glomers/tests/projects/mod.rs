@@ -109,6 +109,7 @@ fn templates(language: &str) -> PathBuf {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn in_python() {
     if can_try("python3", "--version") {
         let sandbox = Sandbox::new();
@@ -124,6 +125,7 @@ fn in_python() {
 
 /// From the first failure to the fix, as a user types it.
 #[test]
+#[ignore = "needs Python"]
 fn a_failed_run_becomes_a_test_of_the_project() {
     if !can_try("python3", "--version") {
         return;
@@ -162,6 +164,7 @@ fn a_failed_run_becomes_a_test_of_the_project() {
 
 /// A project moves on with the command that a passed challenge suggests.
 #[test]
+#[ignore = "needs Python"]
 fn the_next_step_keeps_the_node_and_the_language() {
     if !can_try("python3", "--version") {
         return;
@@ -180,6 +183,7 @@ fn the_next_step_keeps_the_node_and_the_language() {
 
 /// Both models allow nodes that never share a write, but the tasks do not.
 #[test]
+#[ignore = "needs Python"]
 fn a_node_without_replication_does_not_solve_6b_or_6c() {
     if !can_try("python3", "--version") {
         return;
@@ -207,6 +211,7 @@ fn assert_missing_handler_is_named(sandbox: &Sandbox, echo: &Path) {
 }
 
 #[test]
+#[ignore = "needs Node.js"]
 fn in_javascript() {
     if can_try("node", "--version") {
         let sandbox = Sandbox::new();
@@ -218,6 +223,7 @@ fn in_javascript() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn in_go() {
     if !can_try("go", "version") {
         return;
@@ -238,6 +244,7 @@ fn in_go() {
 }
 
 #[test]
+#[ignore = "needs Java"]
 fn in_java() {
     if !can_try("javac", "--version") {
         return;
@@ -263,6 +270,7 @@ fn in_java() {
 
 /// A separate test, because each run starts the JVM several times.
 #[test]
+#[ignore = "needs Java"]
 fn in_java_unsolved() {
     if can_try("javac", "--version") {
         assert_unsolved_project_works(&Sandbox::new(), "java", "Broadcast.java", JAVA);
@@ -340,6 +348,7 @@ fn handlers(project: &Path) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs other languages"]
 fn every_challenge_has_an_unsolved_project_with_a_handler_for_each_of_its_messages() {
     let sandbox = Sandbox::new();
     let checks = [
@@ -381,6 +390,7 @@ fn every_challenge_has_an_unsolved_project_with_a_handler_for_each_of_its_messag
 }
 
 #[test]
+#[ignore = "needs rustfmt"]
 fn every_challenge_has_a_project_whose_run_is_the_official_command() {
     let sandbox = Sandbox::new();
     let has_rustfmt = is_installed("rustfmt", "--version");

@@ -49,6 +49,7 @@ const RETRY: &str = "pass  # Retry in the next round.";
 const PARTITIONED: &str = "6c --nemesis-script cut.txt --max-writes-per-key 4";
 
 #[test]
+#[ignore = "needs Python"]
 fn each_requirement_of_challenge_5_is_checked() {
     let local_commits = [
         (
@@ -88,6 +89,7 @@ fn each_requirement_of_challenge_5_is_checked() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn each_requirement_of_challenge_6_is_checked() {
     let lookahead = "next((v for f, k, v in request['txn'] if f == 'w' and k == key), None) or ";
     let lookahead = format!("{READ}{lookahead}");
@@ -173,6 +175,7 @@ fn each_requirement_of_challenge_6_is_checked() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn other_correct_designs_pass() {
     check(
         "kafka.py",
@@ -206,6 +209,7 @@ fn other_correct_designs_pass() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn maelstroms_command_keeps_its_verdict() {
     let maelstroms = "-w kafka --node-count 2 --concurrency 2n";
     check("kafka.py", &[("local polls", maelstroms, &[LOCAL_POLLS, (COMMIT, "pass")], None)]);

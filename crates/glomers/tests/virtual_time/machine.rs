@@ -159,6 +159,7 @@ fn a_replay_from_another_architecture_runs_with_a_warning() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_prepare_command_that_reaches_a_socket_outside_the_run_gets_a_warning() {
     let Some(sandbox) = project("").filter(|_| is_installed("python3", "--version")) else {
         return;

@@ -54,6 +54,7 @@ fn a_run_uses_and_reports_the_virtual_clock() {
 
 /// The supervisor traps its own reads of the CPU's counter, so a precise clock is slow there.
 #[test]
+#[ignore = "needs strace"]
 fn the_supervisor_does_not_fault_at_every_step() {
     if !has_virtual_time() || !is_installed("strace", "-V") {
         return;
@@ -72,6 +73,7 @@ fn the_supervisor_does_not_fault_at_every_step() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_python_program_under_all_faults_gives_the_same_run_in_another_directory() {
     if !has_virtual_time() || !is_installed("python3", "--version") {
         return;
@@ -126,6 +128,7 @@ fn a_failure_is_found_by_a_sweep_explained_shrunk_and_replayed() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_sweep_groups_violated_assertions_and_lists_unsatisfied_ones() {
     if !has_virtual_time() || !is_installed("python3", "--version") {
         return;
@@ -189,6 +192,7 @@ fn assert_deterministic(program: &Path) {
 }
 
 #[test]
+#[ignore = "needs other languages"]
 fn programs_in_scripting_languages_are_deterministic() {
     let scripts = [
         ("python3", "broadcast_threads.py"),
@@ -204,6 +208,7 @@ fn programs_in_scripting_languages_are_deterministic() {
 }
 
 #[test]
+#[ignore = "needs other languages"]
 fn programs_in_compiled_languages_are_deterministic() {
     if !has_virtual_time() {
         return;
@@ -231,6 +236,7 @@ fn programs_in_compiled_languages_are_deterministic() {
 
 /// The node loses one of two concurrent updates.
 #[test]
+#[ignore = "needs Go"]
 fn a_race_in_a_go_program_is_found_and_reproduced_by_its_seed() {
     if !has_virtual_time() || !is_installed("go", "version") {
         return;
@@ -369,6 +375,7 @@ fn a_corrupt_journal_is_replayed_up_to_the_corruption_with_a_warning() {
 
 /// A Python node omits a sync, which a simulated power loss reveals.
 #[test]
+#[ignore = "needs Python"]
 fn a_missing_sync_is_found_in_any_language() {
     if !has_virtual_time() || !is_installed("python3", "--version") {
         return;

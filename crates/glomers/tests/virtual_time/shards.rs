@@ -76,6 +76,7 @@ fn report_of_one_process(sandbox: &Sandbox) -> String {
 }
 
 #[test]
+#[ignore = "needs Ruby"]
 fn shards_started_by_any_engine_make_the_report_of_one_process() {
     if !has_virtual_time() || !is_installed("ruby", "--version") {
         return;
@@ -123,6 +124,7 @@ fn shards_started_by_any_engine_make_the_report_of_one_process() {
 }
 
 #[test]
+#[ignore = "needs GNU parallel"]
 fn gnu_parallel_resumes_after_a_shard_was_killed() {
     if !has_virtual_time() || !is_installed("parallel", "--version") {
         return;
@@ -151,6 +153,7 @@ fn gnu_parallel_resumes_after_a_shard_was_killed() {
 }
 
 #[test]
+#[ignore = "needs Slurm"]
 fn slurm_resumes_after_a_task_was_killed() {
     if !has_virtual_time() || !is_installed("slurmctld", "-V") || !is_installed("slurmd", "-V") {
         return;

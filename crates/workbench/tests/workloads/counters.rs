@@ -92,6 +92,7 @@ fn unreplicated_counters_are_caught() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_swarm_without_faults_finds_a_compare_and_set_that_is_retried_after_a_timeout() {
     let swarm = |retries_after_timeout| {
         Simulation::new("g-counter").time_limit(Duration::from_secs(20)).swarm(0..40, move |node| {
