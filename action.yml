@@ -38,10 +38,20 @@ runs:
         *) echo "::error::Glomers does not run on $RUNNER_OS-$RUNNER_ARCH." && exit 1 ;;
         esac
         directory=$(mktemp -d "$RUNNER_TEMP/glomers.XXXXXX")
-        gh release download "$version" --repo "$REPOSITORY" --dir "$directory" --pattern "glomers-*-$triple.tar.gz" --pattern SHA256SUMS
+        archive=glomers-${version#v}-$triple.tar.gz
         cd "$directory"
-        shasum --algorithm 256 --check --ignore-missing SHA256SUMS
-        tar -xzf glomers-*.tar.gz --strip-components 1
+        # A container rarely has `gh`, and only a private repository needs it.
+        if command -v gh >/dev/null; then
+          gh release download "$version" --repo "$REPOSITORY" --pattern "$archive" --pattern SHA256SUMS
+        elif command -v curl >/dev/null; then
+          curl --fail --silent --show-error --location --retry 3 --remote-name-all \
+            "$GITHUB_SERVER_URL/$REPOSITORY/releases/download/$version/"{"$archive",SHA256SUMS}
+        else
+          echo "::error::Install curl or gh in an earlier step, so that Glomers can be downloaded." && exit 1
+        fi
+        if command -v shasum >/dev/null; then checksum=(shasum --algorithm 256); else checksum=(sha256sum); fi
+        grep -F " $archive" SHA256SUMS | "${checksum[@]}" -c -
+        tar -xzf "$archive" --strip-components 1
         echo "$directory" >>"$GITHUB_PATH"
 
     # The shell splits the arguments, as on a terminal. They come from the workflow file, like any `run`.

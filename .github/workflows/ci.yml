@@ -1,7 +1,9 @@
-# What every change must pass.
+# What every change must pass. Releases and the nightly workflow add the slow checks of `.ci/run full`.
 name: ci
 on:
   workflow_call:
+    inputs:
+      full: { type: boolean, default: false }
   pull_request:
   push:
     branches: [main]
@@ -23,10 +25,10 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { machine: ubuntu-latest, command: .ci/run }
+          - { machine: ubuntu-latest, command: ".ci/run ${{ inputs.full && 'full' || '' }}" }
           - { machine: ubuntu-24.04-arm, command: .ci/run tests }
     runs-on: ${{ matrix.machine }}
-    timeout-minutes: 60
+    timeout-minutes: ${{ inputs.full && 180 || 90 }}
     # The tests need Debian's servers, and root: they change users and mount a small disk.
     container:
       image: rust:1-bookworm
@@ -58,10 +60,10 @@ jobs:
       matrix:
         machine: [macos-latest, macos-15-intel]
     runs-on: ${{ matrix.machine }}
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
       - uses: Swatinem/rust-cache@v2.9.1
         with:
           cache-on-failure: true
-      - run: make test
+      - run: make test-all

@@ -1,5 +1,6 @@
-# Publishes the playground of a release on GitHub Pages, or that of any branch by hand. The repository's settings must name GitHub Actions
-# as the source of its pages.
+# Publishes the playground on GitHub Pages, for a release or by hand. It needs two settings of the repository:
+# - Pages: the source is GitHub Actions.
+# - Environments, github-pages: a deployment rule for the tags `v*`. By default, only the default branch may deploy.
 name: playground
 on:
   push:

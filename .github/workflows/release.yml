@@ -10,6 +10,7 @@ permissions:
 jobs:
   test:
     uses: ./.github/workflows/ci.yml
+    with: { full: true }
 
   version:
     runs-on: ubuntu-latest
@@ -55,7 +56,6 @@ jobs:
           merge-multiple: true
       - run: packaging/npm/pack packages
       - run: cd packages && sha256sum -- * >SHA256SUMS
-      - run: gh release create "$GITHUB_REF_NAME" --generate-notes packages/*
       - uses: docker/setup-qemu-action@v4
       - uses: docker/setup-buildx-action@v4
       - name: Publish the Docker image
@@ -70,3 +70,5 @@ jobs:
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           docker buildx build --push --platform linux/amd64,linux/arm64 --build-context program=programs \
             --tag "$image:${GITHUB_REF_NAME#v}" --tag "$image:latest" .
+      # This is the only step that can't be repeated, so it comes last.
+      - run: gh release create "$GITHUB_REF_NAME" --generate-notes packages/*
