@@ -67,3 +67,16 @@ fn a_node_with_one_thread_gets_no_seed_with_stalls() {
     let results = std::fs::read_to_string(sandbox.path().join("all")).unwrap();
     assert!(!results.contains("stalls of threads"), "{results}");
 }
+
+#[test]
+fn a_node_with_a_thread_per_request_is_stalled() {
+    if !has_virtual_time() {
+        return;
+    }
+    let sandbox = Sandbox::new();
+    sandbox.write("node.c", include_str!("../nodes/thread_per_request.c"));
+    compile(sandbox.path(), "cc -g -w -pthread -o node node.c");
+    let sweep = "sweep -w unique-ids --node-count 1 --time-limit 3 --bin ./node --stop-at-first";
+    sandbox.glomers(format!("{sweep} --seeds 0..20 -- unlocked")).expect_code(1);
+    sandbox.glomers(format!("{sweep} --seeds 0..2")).expect_code(0).expect_said(&["stalled a"]);
+}

@@ -45,12 +45,16 @@ pub(super) fn begin_step(tree: &mut Tree, now_ns: u64) {
 
 /// The search, if it can find anything.
 fn search(tree: &Tree) -> Search {
-    let second_thread = || tree.tasks.threads.keys().filter(|&&id| may_stall(tree, id)).nth(1);
+    let has_threads = || tree.stalls.has_had_threads || has_second_thread(tree);
     match tree.stalls.sampler.search {
         // A thread that spins until it is preempted would make each stall take real time.
-        Search::Races if second_thread().is_none() || tree.spinning.has_preempted => Search::Off,
+        Search::Races if !has_threads() || tree.spinning.has_preempted => Search::Off,
         search => search,
     }
+}
+
+fn has_second_thread(tree: &Tree) -> bool {
+    tree.tasks.threads.keys().filter(|&&id| may_stall(tree, id)).nth(1).is_some()
 }
 
 fn may_stall(tree: &Tree, id: Id) -> bool {
@@ -67,6 +71,7 @@ pub(super) fn begin_turn(tree: &mut Tree, id: Id) -> Result<()> {
     }
     let (stopwatch, now_ns) = (Stopwatch::start(), tree.clock.now_ns);
     let (thread, is_searching) = (tree.tasks.thread(id), search(tree) == Search::Races);
+    tree.stalls.has_had_threads |= is_searching;
     let Stalls { spaces, arms, sampler, mask, restriction, .. } = &mut tree.stalls;
     if spaces.len() > tree.tasks.processes.len() {
         spaces.retain(|space, _| tree.tasks.processes.values().any(|it| it.space == *space));

@@ -32,6 +32,9 @@ pub(crate) struct Stalls {
     /// The signals that the running thread blocks.
     pub(crate) mask: Signals,
     pub(crate) restriction: Option<Restriction>,
+    /// Whether the search has seen two threads at once. A program that starts a thread per request
+    /// has only one between its steps.
+    pub(crate) has_had_threads: bool,
 }
 
 /// A stalled thread.
@@ -54,6 +57,7 @@ impl Stalls {
             begun: Vec::new(),
             mask: 0,
             restriction: None,
+            has_had_threads: false,
         }
     }
 
