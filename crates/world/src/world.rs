@@ -1,7 +1,7 @@
 //! The world: its hosts, and the operations on them.
 
 mod delivery;
-mod hardware;
+pub(crate) mod hardware;
 mod machines;
 mod output;
 mod programs;

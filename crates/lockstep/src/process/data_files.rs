@@ -4,6 +4,16 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use super::Process;
+use crate::internal::data_files::{RecoveredFile, Recovering};
+
+impl Recovering for Process {
+    fn recovered_files(&self) -> Vec<RecoveredFile> {
+        #[cfg(supervisor)]
+        return self.tree.recovered_files();
+        #[cfg(not(supervisor))]
+        Vec::new()
+    }
+}
 
 #[cfg(supervisor)]
 #[doc(hidden)]

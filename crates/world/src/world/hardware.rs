@@ -4,12 +4,18 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use glomers_lockstep::internal::data_files::{RecoveredFile, Recovering};
 use glomers_lockstep::{Process, Program, SyncMode};
 
 use crate::host::{Engine, Host};
 use crate::ids::HostIndex;
 use crate::machine::MachineModel;
 use crate::world::World;
+
+/// The files from which a running program in lock step has restored its state.
+pub fn recovered_files(world: &World, host: HostIndex) -> Vec<RecoveredFile> {
+    world.hosts[host.slot()].lockstep().map(Process::recovered_files).unwrap_or_default()
+}
 
 impl World {
     /// Selects the machine of the programs that are started in lock step after this call.

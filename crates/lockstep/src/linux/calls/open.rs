@@ -22,6 +22,7 @@ use crate::linux::models::machine::paths::{
 use crate::linux::models::machine::statistics;
 use crate::linux::models::rng::{Rng, Stream};
 use crate::linux::net::host_files;
+use crate::linux::state::data_files::expect_read;
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::spinning::count_query;
 use crate::linux::state::syncs::track;
@@ -106,6 +107,9 @@ pub(super) fn open(
         {
             announce(tree, as_path(&real), Edit::Resize(WHOLE_FILE));
         }
+    }
+    if let Some(found) = found.as_ref().filter(|_| is_own && access != libc::O_WRONLY) {
+        expect_read(tree, as_path(&found.real));
     }
     let mut finish = Finish { number: flags as u32 as u64, bytes: Vec::new() };
     if let (Some(machine), Some(found)) = (&mut tree.machine, found) {

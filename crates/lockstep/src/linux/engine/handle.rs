@@ -106,6 +106,7 @@ impl Tree {
         self.counters.steps += 1;
         stalls::begin_step(self, now_ns);
         self.clock.now_ns = now_ns;
+        self.storage.data_files.started_ns.get_or_insert(self.clock.unix_time_ns());
         self.update_clock_page();
         syncs::track(self, |disk| disk.advance(now_ns));
         if let Some(machine) = &mut self.machine {

@@ -44,7 +44,9 @@ pub(super) fn permit(tree: &mut Tree, id: Id) {
         process: thread.process,
         waiters: tree.futexes.private_addresses(tree.tasks.process(id).space).into_iter(),
         may_wake: !thread.spin.has_looped,
-        may_read: may_use_files && !tree.net.as_ref().is_some_and(Stack::has_readable_udp),
+        may_read: may_use_files
+            && tree.storage.data_files.watched_reads == 0
+            && !tree.net.as_ref().is_some_and(Stack::has_readable_udp),
         may_read_input,
         // A simulated socket may have an error that the kernel does not know.
         may_read_empty: tree.net.is_none(),

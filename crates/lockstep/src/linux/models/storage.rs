@@ -50,8 +50,13 @@ pub(crate) struct Storage {
 
 #[derive(Debug, Default)]
 pub(crate) struct DataFiles {
-    /// The real paths of the files on the disk from which the program has read.
-    pub(crate) read: BTreeMap<FileKey, PathBuf>,
+    /// The real paths of the files on the disk from which the program has read, with their
+    /// ages at its start if they existed then.
+    pub(crate) read: BTreeMap<FileKey, (PathBuf, Option<Duration>)>,
+    /// The time of the program's first step, since 1970.
+    pub(crate) started_ns: Option<u64>,
+    /// How many more reads must reach the supervisor, because a file was opened for reading.
+    pub(crate) watched_reads: u32,
     /// The position of the write that will fail, from 1. 0 if none will.
     pub(crate) failing_write: u32,
     pub(crate) failed_writes: u64,

@@ -32,6 +32,8 @@ pub(crate) fn key_of(metadata: &Metadata) -> FileKey {
 #[derive(Debug, Clone)]
 pub(crate) struct Inodes {
     files: BTreeMap<FileKey, Inode>,
+    /// The files that existed when the program started, with their modification times then.
+    inherited: BTreeMap<FileKey, i128>,
     count: u64,
     /// The directories of the program's own files, each with the volume of its new files.
     roots: Vec<(PathBuf, Volume)>,
@@ -85,7 +87,8 @@ impl Inodes {
         let mut rows = stored.split(|&byte| byte == 0);
         let count = rows.next().and_then(parse).unwrap_or(0);
         let known: BTreeMap<_, _> = rows.filter_map(parse_row).collect();
-        let mut inodes = Inodes { files: BTreeMap::new(), count, roots, table, changes: 0 };
+        let (files, inherited) = Default::default();
+        let mut inodes = Inodes { files, inherited, count, roots, table, changes: 0 };
         for (path, metadata, volume) in inodes.walk() {
             let modified = nanoseconds(metadata.mtime(), metadata.mtime_nsec());
             let changed = nanoseconds(metadata.ctime(), metadata.ctime_nsec());
@@ -93,6 +96,7 @@ impl Inodes {
             let is_real = (0..NS_PER_S).contains(&(changed - modified));
             let (key, modified) =
                 (key_of(&metadata), if is_real { now_ns.into() } else { modified });
+            inodes.inherited.insert(key, modified);
             if let Some(&(device, number, created, changed)) =
                 known.get(path.as_os_str().as_encoded_bytes())
             {
@@ -113,9 +117,16 @@ impl Inodes {
         self.files.get(&key)
     }
 
+    /// How long before the program's start a file was last modified, if it existed then.
+    pub(crate) fn age_at_start(&self, key: FileKey, started_ns: u64) -> Option<Duration> {
+        let age_ns = i128::from(started_ns) - self.inherited.get(&key)?;
+        Some(Duration::from_nanos(age_ns.try_into().unwrap_or(0)))
+    }
+
     /// Records a new file, which is the program's own if it has a volume. The kernel may have
     /// reused the key of a removed one.
     pub(crate) fn create(&mut self, key: FileKey, volume: Option<Volume>, now_ns: u64) {
+        self.inherited.remove(&key);
         if let Some(volume) = volume {
             self.add(key, volume, now_ns.into());
         } else {
@@ -131,6 +142,7 @@ impl Inodes {
         let inode =
             Inode { volume, number, accessed: modified, modified, changed, created: changed };
         self.files.insert(copy, inode);
+        self.inherited.remove(&copy);
         self.changes += 1;
     }
 
