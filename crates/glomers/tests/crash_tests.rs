@@ -28,6 +28,21 @@ fn one_write_fails() {
 
 #[test]
 #[ignore = "takes long"]
+fn files_in_any_folder_of_a_host_are_tested() {
+    let Some(sandbox) = project() else { return };
+    for folder in ["/var/lib/journal-server", "/tmp/journal-server"] {
+        let file = format!(
+            "version = 3\n[host.db]\nrun = './journal_server serve'\nready.port = 7000\n\
+             env = {{ TRAITS = 'never-syncs ignores-write-errors', FOLDER = '{folder}' }}\n{CLIENT}"
+        );
+        sandbox.write("set.toml", file);
+        let said = [&format!("`{folder}/journal`"), "write-failure"];
+        sweep(&sandbox, LIGHT).expect_code(1).expect_said(&said);
+    }
+}
+
+#[test]
+#[ignore = "takes long"]
 fn one_sync_fails_and_the_next_succeeds() {
     finds("leaves-holes", &["fail syncs on db", "syncs work again"]);
 }
@@ -48,9 +63,12 @@ fn a_thread_stalls_before_a_kill() {
 #[ignore = "takes long"]
 fn a_correct_node_passes() {
     let Some(sandbox) = project() else { return };
-    for (traits, is_crashed) in
-        [("turns-read-only", true), ("never-syncs", true), ("never-syncs only-logs", false)]
-    {
+    for (traits, is_crashed) in [
+        ("turns-read-only", true),
+        ("never-syncs", true),
+        ("only-logs", false),
+        ("never-syncs only-logs checks-pid", false),
+    ] {
         describe(&sandbox, traits, "", CLIENT);
         let ended = sweep(&sandbox, &format!("{LIGHT} --seeds 0..10"));
         assert_eq!(ended.expect_code(0).stdout.contains("keep files"), is_crashed, "{traits}");

@@ -30,6 +30,7 @@ mod protocol_page;
 mod released;
 mod run_page;
 mod support;
+mod sweeps;
 mod system_folders;
 mod terminal;
 mod tidy;

@@ -37,6 +37,9 @@ fn a_lost_reply_is_found_shrunk_and_kept() {
     sandbox.glomers("shrink").expect_code(1).expect_said(&["1 fault"]);
     sandbox.glomers("keep").expect_code(0);
     sandbox.glomers("replay regressions").expect_code(1);
+    // The kept fault waits for a request that no longer occurs.
+    build(&sandbox, "charges-twice renamed", "", "");
+    sandbox.glomers("replay regressions").expect_code(1).expect_said(&["the search found"]);
     build(&sandbox, "", "", "");
     sandbox.glomers("replay regressions").expect_code(0);
 }
@@ -63,6 +66,30 @@ fn a_finding_that_needs_a_power_failure_names_the_key_that_prevents_it() {
 fn the_test_runs_beside_itself() {
     let Some(sandbox) = shop("tickets", "") else { return };
     sweep(&sandbox, "").expect_code(1).expect_said(&["issued twice", "concurrent executions"]);
+}
+
+#[test]
+#[ignore = "takes long"]
+fn a_bug_that_needs_a_fault_and_a_second_client_is_not_blamed_on_the_test() {
+    let Some(sandbox) = shop("remembers-one", "") else { return };
+    // A kill would make the API forget the order too.
+    let file = std::fs::read_to_string(sandbox.path().join("shop.toml")).expect("it is written");
+    sandbox.write("shop.toml", file.replace("= 7000", "= 7000\nfaults = ['reset']"));
+    sweep(&sandbox, "").expect_code(1).expect_said(&["overcharged", "concurrent executions"]);
+}
+
+#[test]
+fn an_excused_seed_is_stored_and_shown() {
+    let Some(sandbox) = shop("fragile", "") else { return };
+    let ended = sandbox.glomers("sweep shop.toml --seeds 0..8 --format json");
+    let results: Value = ended.expect_code(0).stdout.parse().expect("it is JSON");
+    let doubt = &results["doubts"][0];
+    assert_eq!(doubt["kinds"][0], "excused", "{results}");
+    let directory = doubt["directory"].as_str().expect("it is stored");
+    sandbox.glomers(format!("logs {directory}")).expect_said(&["no answer"]);
+    let page = std::fs::read_to_string(sandbox.store().join("sweep.html")).expect("it is written");
+    let link = page.split('"').find(|it| it.ends_with("/report.html")).expect("it links the run");
+    assert!(page.contains("no answer") && sandbox.store().join(link).is_file(), "{link}");
 }
 
 /// `blame.rs` has a table test of the rules. Only the suites need the longest outages here.
@@ -101,12 +128,17 @@ fn shards_and_json_have_the_same_coverage() {
     let runs = &results["coverage"]["planned-runs"];
     let [tried, left, known] = ["tried", "left", "known"].map(|key| runs[key].as_u64().unwrap());
     assert_eq!((tried, tried + left), (6, known), "{results}");
-    let page = std::fs::read_to_string(sandbox.store().join("sweep.html")).expect("it is written");
-    assert_eq!(runs["tried"], page.matches("<td class=\"valid\">").count());
+    let cells = |store: &str| {
+        let page = std::fs::read_to_string(sandbox.path().join(store).join("sweep.html"));
+        let page = page.expect("it is written");
+        ["valid", "excused"].map(|state| page.matches(&format!("<td class=\"{state}\">")).count())
+    };
+    assert_eq!(runs["tried"], cells("store").iter().sum::<usize>());
     for shard in [1, 2] {
         sweep_of(&sandbox, 8, &format!("--shard {shard}/2 --out {shard}")).expect_code(0);
     }
-    let merged = sandbox.glomers("merge 1 2").stdout;
+    let merged = sandbox.glomers("merge 1 2 --store merged").stdout;
+    assert_eq!(cells("merged"), cells("store"));
     assert!(
         merged.contains("planned runs") && merged.lines().all(|line| ended.stderr.contains(line)),
         "{merged}"

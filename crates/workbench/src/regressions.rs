@@ -4,9 +4,11 @@
 //! continues with a search: further seeds of the random test that found the bug.
 //!
 //! - `seed`: runs and judges one seed of a search;
+//! - `retarget`: aims a planned fault again if it no longer fires;
 //! - `calibration`: chooses the length and the number of seeds.
 
 mod calibration;
+mod retarget;
 mod seed;
 
 use std::ops::ControlFlow;
@@ -24,6 +26,8 @@ use crate::executor::{ExecuteError, Executor, Finished, Job};
 use crate::plan::Plan;
 use crate::run::CheckedPlan;
 use crate::run::replay::{Replay, ReplayError};
+use crate::search::controls::{Choices, Settled};
+use crate::search::judge::Ruling;
 use crate::search::shorter::later_seeds;
 use crate::verdict::{Conclusion, Failure};
 
@@ -46,7 +50,7 @@ pub struct Regression {
 }
 
 /// The result of a regression test.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub struct RegressionResult {
     /// Valid if the test passed, invalid if the bug is still there, and unknown if the run was
@@ -58,17 +62,23 @@ pub struct RegressionResult {
     pub seed: Option<u64>,
     /// Whether the test failed, but not with the kind of failure that was kept.
     pub is_other_failure: bool,
+    /// The plan of the run that decided the result, unless that is the replay.
+    plan: Option<Box<Plan>>,
 }
+
+/// No number in the plan of a run is NaN.
+impl Eq for RegressionResult {}
 
 impl RegressionResult {
     fn of_seed(Seed { plan, outcome, sentence, .. }: Seed) -> Self {
         let validity = match outcome {
             Outcome::SameFailure | Outcome::OtherFailure => Validity::Invalid,
-            Outcome::Unknown | Outcome::Inconclusive => Validity::Unknown,
+            Outcome::Unknown | Outcome::Inconclusive | Outcome::Missed => Validity::Unknown,
             Outcome::Valid => Validity::Valid,
         };
         let is_other_failure = outcome == Outcome::OtherFailure;
-        Self { validity, sentence, seed: Some(plan.seed), is_other_failure }
+        let (seed, plan) = (Some(plan.seed), Some(Box::new(plan.into_plan())));
+        Self { validity, sentence, seed, is_other_failure, plan }
     }
 }
 
@@ -87,15 +97,11 @@ impl Regression {
             exact.is_other_failure = !failure.is_some_and(|failure| kept.recurs_in(&failure));
             return Ok(exact);
         }
-        let mut decisive: Option<Seed> = None;
-        let run = |plan, executor: &Executor<'_>| Seed::run(plan, &kept, executor);
-        executor.for_each(later_seeds(&origin, search.seeds), run, |seed| {
-            let is_found = seed.outcome == Outcome::SameFailure;
-            if decisive.as_ref().is_none_or(|known| seed.outcome < known.outcome) {
-                decisive = Some(seed);
-            }
-            if is_found { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-        })?;
+        let mut decisive = search_among(later_seeds(&origin, search.seeds), &kept, executor)?;
+        if let Some(Seed { outcome: Outcome::Missed, plan, requests, .. }) = &decisive {
+            let plans = retarget::at_each_point(plan, requests);
+            decisive = search_among(plans, &kept, executor)?.or(decisive);
+        }
         let decisive = decisive.filter(|seed| seed.outcome != Outcome::Valid);
         Ok(decisive.map_or(exact, RegressionResult::of_seed))
     }
@@ -103,10 +109,7 @@ impl Regression {
     /// The plan of the run that decided a result of this test.
     #[doc(hidden)]
     pub fn plan_of(&self, result: &RegressionResult) -> CheckedPlan {
-        match (self.replay.origin(), result.seed) {
-            (Some(origin), Some(seed)) => CheckedPlan::or_panic(&origin).with_seed(seed),
-            _ => self.replay.checked().clone(),
-        }
+        result.plan.as_deref().map_or_else(|| self.replay.checked().clone(), CheckedPlan::or_panic)
     }
 
     /// Runs the replay, and also returns how it failed.
@@ -119,12 +122,15 @@ impl Regression {
         &self,
         executor: &Executor<'_>,
     ) -> Result<(RegressionResult, Option<Failure>), ExecuteError> {
-        let plan = self.replay.checked();
-        let finished = executor.run(Job::new(plan).with_history())?;
+        let choices = self.replay.origin().as_ref().map(Choices::of).unwrap_or_default();
+        let run = |plan: &CheckedPlan| executor.run(Job::new(plan).with_history());
+        let Settled { ruling, plan, run: finished } =
+            choices.settle(self.replay.checked(), run, |run| &run.conclusion)?;
         let (is_turned_away, run) = (is_turned_away(&finished), finished.conclusion);
         let result = |validity, sentence| {
+            let plan = (ruling == Ruling::Waited).then(|| Box::new(plan.clone().into_plan()));
             let result =
-                RegressionResult { validity, sentence, seed: None, is_other_failure: false };
+                RegressionResult { validity, sentence, seed: None, is_other_failure: false, plan };
             Ok((result, run.failure.clone()))
         };
         if passes(&run) {
@@ -170,6 +176,24 @@ impl Regression {
         };
         Ok(run(on_all_nodes)?.conclusion)
     }
+}
+
+/// Runs plans until one has the kept failure, and returns the run with the gravest outcome.
+fn search_among(
+    plans: impl IntoIterator<Item = Plan>,
+    kept: &Failure,
+    executor: &Executor<'_>,
+) -> Result<Option<Seed>, ExecuteError> {
+    let mut decisive: Option<Seed> = None;
+    let run = |plan, executor: &Executor<'_>| Seed::run(plan, kept, executor);
+    executor.for_each(plans, run, |seed| {
+        let is_found = seed.outcome == Outcome::SameFailure;
+        if decisive.as_ref().is_none_or(|known| seed.outcome < known.outcome) {
+            decisive = Some(seed);
+        }
+        if is_found { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    })?;
+    Ok(decisive)
 }
 
 /// Whether nothing is wrong with a run, except that nodes refused operations as temporarily

@@ -1,15 +1,18 @@
 //! Searches that run many plans, each on an [`Executor`](crate::executor::Executor).
 //!
 //! - [`sweep`]: one test under many seeds;
+//! - `judge`: whether the failure of a seed counts; `controls`: the runs that it asks for;
 //! - [`exhaustive`]: one run in every possible delivery order;
 //! - [`shrink`]: the smallest run that fails like a given one;
 //! - `shorter`: shorter versions of a test, in which to find its failure again;
 //! - [`inevitable`]: the moment at which a run's failure became inevitable;
 //! - [`run_experiment`]: a failed run with one change, to test its cause.
 
+pub(crate) mod controls;
 pub mod exhaustive;
 pub(crate) mod experiment;
 pub mod inevitable;
+pub(crate) mod judge;
 pub(crate) mod shorter;
 pub mod shrink;
 pub mod sweep;

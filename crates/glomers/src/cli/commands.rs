@@ -141,7 +141,7 @@ impl Command {
             Self::Analyze(analyze) => analyze.run(sources),
             Self::Explain(explain) => explain.run(sources),
             Self::Check(check) => check.run(),
-            Self::Merge(merge) => merge.run(),
+            Self::Merge(merge) => sources.merge(merge)?.run(),
             Self::Official(official) => official.run(),
             Self::Playground(playground) => playground.run(),
             Self::Doc(doc) => doc.run(&definition()),

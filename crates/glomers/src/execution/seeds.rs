@@ -10,7 +10,7 @@ use glomers_workbench::executor::{ExecuteError, Executor, Job, Nodes};
 use glomers_workbench::plan::Plan;
 use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::{CheckedPlan, Event, RunError};
-use glomers_workbench::search::sweep::{Seed, SeedResult, Swarm, Verdict};
+use glomers_workbench::search::sweep::{Seed, SeedResult, Swarm};
 use glomers_workbench::verdict::Conclusion;
 use glomers_world::Journal;
 
@@ -22,13 +22,14 @@ use crate::store::run_directory::log::Log;
 use crate::store::run_directory::manifest::NodeProgram;
 use crate::store::run_directory::{StoreError, files, timeline};
 
-/// Like [`glomers_workbench::search::sweep::sweep`], but `see` also gets the run of each seed that
-/// is not valid. `executor` must host `program`.
+/// Like [`glomers_workbench::search::sweep::sweep`], but `see` also gets the run of each seed whose
+/// result `is_wanted`. `executor` must host `program`.
 pub(crate) fn sweep(
     executor: &Executor<'_>,
     program: &NodeProgram,
     (plan, swarm): (&Plan, Swarm),
     seeds: impl IntoIterator<Item = u64>,
+    is_wanted: impl Fn(&SeedResult) -> bool + Sync,
     mut see: impl FnMut(SeedResult, Option<UnstoredRun>) -> ControlFlow<()>,
 ) -> Result<(), ExecuteError> {
     let run = |seed, executor: &Executor<'_>| {
@@ -37,7 +38,7 @@ pub(crate) fn sweep(
             |seed| record(seed, program, executor),
             |run| &run.concluded.conclusion,
         )?;
-        let run = (result.validity != Verdict::Valid).then_some(run);
+        let run = is_wanted(&result).then_some(run);
         Ok((result, run))
     };
     executor.for_each(seeds, run, |(result, run)| see(result, run))

@@ -15,7 +15,7 @@ use crate::store::run_directory::files;
 use crate::store::run_directory::manifest::{NodeProgram, RunFile};
 use crate::store::summary::RunSummary;
 
-/// The page of a sweep, in the directory of each run that it stored, or else in the store.
+/// The page of a sweep, in the directory of each run that it stored, or in the store.
 const SWEEP_PAGE: &str = "sweep.html";
 
 #[derive(Template)]
@@ -41,28 +41,31 @@ pub(crate) fn link_shrunk(original: &Path, shrunk: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Writes the page of a sweep into the `stored` runs, or else into `store`, and returns its path.
+/// Writes a sweep's page into the `stored` runs and into `store`, and returns a path of it.
 pub(crate) fn link_sweep(
     mut sweep: Sweep,
     stored: &[PathBuf],
     store: Option<&Path>,
 ) -> io::Result<Option<PathBuf>> {
-    let Some(first) = stored.first().map(PathBuf::as_path).or(store) else { return Ok(None) };
-    if !stored.is_empty() {
+    let first = stored.first().map(PathBuf::as_path);
+    let Some(home) = store.or(first) else { return Ok(None) };
+    if let Some(first) = first {
         sweep.title = format!("{} · {}", test_name(&RunSummary::read(first).into()), sweep.title);
     }
-    let inlined = Some(style_sheet().map_err(io::Error::other)?);
-    let page = SweepPage { sweep: &sweep, around_run: ["../", "/report.html"], inlined };
-    let page = page.render().map_err(io::Error::other)?;
-    if stored.is_empty() {
-        std::fs::create_dir_all(first)?;
-        atomic_file::store(&first.join(SWEEP_PAGE), &page)?;
+    let write = |directory: &Path, before_run: &str| {
+        let inlined = Some(style_sheet().map_err(io::Error::other)?);
+        let page = SweepPage { sweep: &sweep, around_run: [before_run, "/report.html"], inlined };
+        atomic_file::store(&directory.join(SWEEP_PAGE), page.render().map_err(io::Error::other)?)
+    };
+    if let Some(store) = store {
+        std::fs::create_dir_all(store)?;
+        write(store, &(first.and_then(Path::parent).and_then(name).unwrap_or_default() + "/"))?;
     }
     for directory in stored {
-        atomic_file::store(&directory.join(SWEEP_PAGE), &page)?;
+        write(directory, "../")?;
         update(directory, |related| related.sweep = Some(sweep.clone()))?;
     }
-    Ok(Some(first.join(SWEEP_PAGE)))
+    Ok(Some(home.join(SWEEP_PAGE)))
 }
 
 /// The command that runs a seed again, if it has failed in a recent sweep of this program.

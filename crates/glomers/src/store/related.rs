@@ -32,6 +32,9 @@ pub(crate) struct Sweep {
     pub(crate) title: String,
     pub(crate) verdict: String,
     pub(crate) groups: Vec<Group>,
+    /// The seeds that are unknown or excused.
+    #[serde(default)]
+    pub(crate) doubts: Vec<Group>,
     /// The verdict in one word. Released versions recorded only invalid sweeps.
     pub(crate) state: Option<String>,
     #[serde(default)]
@@ -57,7 +60,7 @@ pub(crate) struct FailedSeed {
     pub(crate) sentence: String,
     pub(crate) variation: String,
     pub(crate) faults: Vec<String>,
-    /// The command line that runs only this seed.
+    /// The command line that runs only this seed. Empty if another version ran the sweep.
     pub(crate) command: String,
 }
 
@@ -66,7 +69,8 @@ impl Related {
     pub(crate) fn read(directory: &Path) -> Self {
         let text = reading::read_text(&directory.join(FILE), MAX_BYTES).unwrap_or_default();
         let mut related: Self = serde_json::from_str(&text).unwrap_or_default();
-        let groups = related.sweep.iter_mut().flat_map(|sweep| &mut sweep.groups);
+        let groups =
+            related.sweep.iter_mut().flat_map(|it| it.groups.iter_mut().chain(&mut it.doubts));
         let runs = groups.map(|group| &mut group.run);
         for run in runs.chain([&mut related.original, &mut related.shrunk]) {
             run.take_if(|name| !sibling(directory, name).is_some_and(|path| path.is_dir()));

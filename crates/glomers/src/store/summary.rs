@@ -12,6 +12,7 @@ use glomers_workbench::verdict::Conclusion;
 use serde::{Deserialize, Serialize};
 
 use self::outline::{Outline, Plan};
+use crate::platform::system;
 use crate::store::run_directory::manifest::{RunFile, RunStatus, upgrade_findings};
 use crate::store::run_directory::{is_under_way, reading};
 use crate::text::shell;
@@ -235,6 +236,7 @@ impl RunSummary {
                 return None;
             }
         };
+        let needs_replay = RunFile::is_of_other_generation(&run);
         let run = Outline::deserialize(run).unwrap_or_default();
         let Plan { workload, seed, nodes } = run.plan.0;
         self.workload = workload.0;
@@ -245,6 +247,10 @@ impl RunSummary {
         self.version = run.version.0;
         self.program = run.program.0.program.file_name().map(|name| name.display().to_string());
         self.arguments = run.argv.0;
+        if needs_replay && !self.arguments.is_empty() {
+            let path = system::canonical(directory).unwrap_or_else(|_| directory.to_owned());
+            self.arguments.splice(1.., ["replay".to_owned(), path.display().to_string()]);
+        }
         self.told = run.sentence.0;
         (self.headline, self.findings) = (run.headline.0, run.findings.0);
         upgrade_findings(&mut self.headline, &mut self.findings);

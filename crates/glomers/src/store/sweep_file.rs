@@ -13,6 +13,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use glomers_check::Mode;
+use glomers_workbench::internal::{Grid, grids};
 use glomers_workbench::plan::Plan;
 use glomers_workbench::search::sweep::{GENERATION, Results, SeedResult, Swarm};
 use glomers_world::internal::used_files;
@@ -41,6 +42,9 @@ pub(crate) struct Header {
     /// What is known in advance to determine the result of a seed: the version of Glomers, the
     /// node's program, the plan.
     test: Value,
+    /// The planned runs, for the page of a merged sweep.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) grids: Vec<Grid>,
 }
 
 /// The line of one seed.
@@ -80,7 +84,19 @@ impl Header {
             "plan": Plan { seed: 0, cluster: None, ..plan.clone() },
         });
         let test_hash = sha256(test.to_string().as_bytes());
-        Ok(Self { format: FORMAT, test_hash, seeds: seeds.clone(), argv: argv.to_vec(), test })
+        let grids = if glomers_world::HAS_SUPERVISOR { grids(plan) } else { Vec::new() };
+        Ok(Self {
+            format: FORMAT,
+            test_hash,
+            seeds: seeds.clone(),
+            argv: argv.to_vec(),
+            test,
+            grids,
+        })
+    }
+
+    pub(crate) fn workload(&self) -> &str {
+        self.test["plan"]["workload"].as_str().unwrap_or_default()
     }
 
     /// Whether its seeds give the same runs in this version of Glomers.

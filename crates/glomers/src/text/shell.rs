@@ -180,7 +180,7 @@ pub(crate) fn with_seed(command_line: &[String], seed: u64) -> Vec<String> {
 
 /// The command line of a sweep of one seed, which stores it if it fails.
 pub(crate) fn with_seeds(command_line: &[String], seed: u64) -> Vec<String> {
-    let left_out = ["--seed", "--seeds", "--shard", "--out", "--jobs"];
+    let left_out = ["--seed", "--seeds", "--shard", "--out", "--jobs", "--budget"];
     with_options(command_line, &left_out, ["--seeds".to_owned(), format!("{seed}..{}", seed + 1)])
 }
 

@@ -159,6 +159,7 @@ fn fixture() -> Sandbox {
             copy(&sandbox.path().join("runs"), &sandbox.path().join("first"));
         }
     }
+    glomers(&sandbox, "sweep echo ECHO --fixed -n 1 --time-limit 0.2 --seed 0 --out shard.jsonl");
     sandbox.write("glomers.toml", include_str!("options/glomers.toml"));
     sandbox
 }
@@ -254,7 +255,8 @@ macro_rules! commands {
 
 commands! {
     every_option_of_test_has_an_effect: "test";
-    every_option_of_a_search_has_an_effect: "sweep", "diff", "shrink", "replay", "keep";
+    every_option_of_a_search_has_an_effect: "sweep", "merge", "diff", "shrink", "replay",
+        "keep";
     every_option_of_the_course_has_an_effect: "challenge", "demo", "new", "doc";
     every_option_of_a_reader_has_an_effect: "check", "why", "export", "serve", "playground",
         "logs", "store list", "store show", "store prune";
@@ -341,7 +343,8 @@ fn a_comparison_does_not_depend_on_the_number_of_jobs() {
 }
 
 /// Command lines for each command with `--format`, chosen so that it has the most to say.
-const FORMATTED: [(&str, &str); 16] = [
+const FORMATTED: [(&str, &str); 17] = [
+    ("merge", "shard.jsonl {}"),
     ("test", "echo HOSTILE --virtual -n 1 --time-limit 0.5 --check-determinism -v {} -- none"),
     ("test", "echo HOSTILE --virtual -n 1 --time-limit 0.5 --test-count 2 {} -- terminal-escape"),
     ("sweep", "echo HOSTILE -n 1 --time-limit 0.2 --seeds 0..2 {} -- none"),

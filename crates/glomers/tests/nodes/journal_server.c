@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static char set[1 << 16], line[64];
@@ -59,6 +60,15 @@ static void *save_checkpoints(void *unused) {
 
 static void recover(void) {
     long length = 0;
+    const char *folder = getenv("FOLDER");
+    if (folder && (mkdir(folder, 0755), chdir(folder)) != 0) exit(1);
+    // An interpreter reads many files before its program reads one.
+    for (int i = 0, zeros = open("/dev/zero", O_RDONLY); i < 100; i++)
+        if (read(zeros, line, 1) < 0) exit(1);
+    if (has("checks-pid")) {
+        int file = open("pid", O_RDWR | O_CREAT, 0644);
+        if (read(file, line, sizeof line) < 0 || dprintf(file, "%d\n", getpid()) < 0) exit(1);
+    }
     journal = open("journal", O_RDWR | O_CREAT | O_APPEND, 0644);
     if (!has("only-logs") && read(journal, set, sizeof set - 1) < 0) exit(1);
     if (!has("never-syncs") && fsync(journal) != 0) exit(1);

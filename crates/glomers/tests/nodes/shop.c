@@ -12,8 +12,14 @@ static long api(char *order) {
         long last = insist("store", "get ticket");
         return insist("store", "add ticket"), last;
     }
+    // Recognizes a retry only if no other order came in between.
+    static long last_id;
+    int is_new = has("remembers-one") && last_id != atol(order);
+    last_id = atol(order);
     for (int attempt = 0; attempt < 20 && !has_given_up; attempt++) {
-        long charges = ask("store", has("charges-twice") ? "add %s;" : "put %s;", order);
+        const char *add = has("renamed") ? "app %s;" : "add %s;";
+        int is_blind = has("charges-twice") || (is_new && attempt == 0);
+        long charges = ask("store", is_blind ? add : "put %s;", order);
         if (charges != FAILED) return charges;
         sleep(1);
     }
@@ -37,6 +43,7 @@ static int run(FILE *orders) {
         return fprintf(orders, "%ld\n", ticket) < 0;
     }
     if (has("exclusive") && !fopen("fixture", "wx")) return puts("the fixture exists"), 1;
+    if (has("renamed")) nap(200);
     int failures = 0;
     for (int i = 0; i < 3 && (failures == 0 || has("suite")); i++) failures += !order(orders);
     if (failures == 0) unlink("fixture");

@@ -170,6 +170,7 @@ impl Sandbox {
         command
             .env("GLOMERS_TEST_MARK", &self.mark)
             .env_remove("GLOMERS_LOG")
+            .env_remove("GITHUB_ACTIONS")
             .env_remove("MAKELEVEL");
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         command

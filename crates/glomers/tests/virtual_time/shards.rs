@@ -21,7 +21,7 @@ fn page_file(name: &str) -> String {
     let text =
         fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     assert!(text.contains(TEST.0), "{name} does not have the same test as the other files");
-    text.replace(TEST.0, TEST.1)
+    text.replace(TEST.0, TEST.1).replace("/results/", "")
 }
 
 /// A directory with `glomers` and a broken echo node, `./my-node`.
@@ -86,7 +86,7 @@ fn shards_started_by_any_engine_make_the_report_of_one_process() {
     // All texts of a YAML file, as the engine reads them.
     let texts = "def texts(value) = case value when Hash then value.values.flat_map { texts(_1) } \
                  when Array then value.flat_map { texts(_1) } else [value.to_s] end; \
-                 puts texts(YAML.load(STDIN.read)).grep(/glomers (sweep|merge)/)";
+                 puts texts(YAML.load_stream(STDIN.read)).grep(/glomers (sweep|merge)/)";
     for (file, number, first) in [
         ("github-actions.yml", "", 1),
         ("gitlab-ci.yml", "CI_NODE_INDEX", 1),
@@ -118,7 +118,7 @@ fn shards_started_by_any_engine_make_the_report_of_one_process() {
         let merged = shell(&sandbox, merge, &[]);
         merged.expect_code(1);
         assert_eq!(merged.stdout, expected, "{file}");
-        assert_eq!(merged.stderr, "", "{file}");
+        assert_eq!(merged.stderr, "Report: store/sweep.html\n", "{file}");
         shell(&sandbox, "rm [0-4].jsonl", &[]).expect_code(0);
     }
 }

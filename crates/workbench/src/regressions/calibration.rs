@@ -133,12 +133,15 @@ impl Calibration {
     }
 }
 
-/// Versions of a test with a sixth and with half of its length.
+/// Versions of a test with a sixth and with half of its length. They keep its calm period, without
+/// which nodes that never recover would pass.
 fn shorter_tests(test: &Plan, failure: &Failure) -> Vec<Plan> {
-    let length_s = test.time_limit.as_secs();
+    let (length_s, liveness) =
+        (test.time_limit.saturating_sub(test.liveness).as_secs(), test.liveness);
     let limits_s = BTreeSet::from([6, 2].map(|divisor| MIN_LENGTH_S.max(length_s / divisor)));
     let limits = limits_s.range(..=length_s / 2).copied().map(Duration::from_secs);
-    limits.filter_map(|limit| shortened(test, limit, failure)).collect()
+    let tests = limits.filter_map(|limit| shortened(test, limit, failure));
+    tests.map(|test| Plan { time_limit: test.time_limit + liveness, liveness, ..test }).collect()
 }
 
 fn stop_if(is_done: bool) -> ControlFlow<()> {
@@ -198,6 +201,15 @@ mod tests {
         for kind in ["recovery", "availability", "limit: latency.p99<20"] {
             assert!(limits_s(60, kind).is_empty(), "{kind}");
         }
+    }
+
+    #[test]
+    fn a_shorter_test_still_checks_that_the_nodes_recover() {
+        let [time_limit, liveness] = [70, 10].map(Duration::from_secs);
+        let test = Plan { time_limit, liveness, ..Plan::new("lin-kv", 0) };
+        let tests = shorter_tests(&test, &Failure::of(&["node-exited"]));
+        let lengths = tests.iter().map(|it| (it.time_limit.as_secs(), it.liveness.as_secs()));
+        assert_eq!(Vec::from_iter(lengths), [(20, 10), (40, 10)]);
     }
 
     #[test]

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
+use glomers_world::internal::data_files::RecoveredFile;
 use serde::{Deserialize, Serialize};
 
 use super::requests::Entry;
@@ -49,16 +50,14 @@ pub struct Account {
 /// The log of each host that is a process, and its length before the run.
 pub(crate) type Logs = Vec<(NodeId, PathBuf, u64)>;
 
-/// What a process has done with its directory, from the least to the most.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum FileUse {
-    #[default]
-    Nothing,
-    /// The files may be logs, or state that only a restart reads.
-    HasFiles,
-    /// It has read a file other than its configuration.
-    Reads,
-    Syncs,
+/// What a supervised host has done with its own files.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct FileUse {
+    /// Whether any of its processes has synced one.
+    pub(crate) has_synced: bool,
+    /// Those that its current process has recovered, other than its configuration. `None` if the
+    /// host is down.
+    pub(crate) recovered: Option<Vec<RecoveredFile>>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -157,6 +156,11 @@ impl Account {
     /// The number of stalls that looked for races.
     pub(crate) fn stalls(&self) -> u64 {
         self.faults.iter().filter(|it| self.stalls_threads && it.name == "stall").count() as u64
+    }
+
+    /// Whether a statement of the script waited in vain.
+    pub(crate) fn has_missed_trigger(&self) -> bool {
+        self.omissions.iter().any(|it| matches!(it.1, Omission::NotTriggered(_)))
     }
 
     /// The faults that affected something.

@@ -3,10 +3,10 @@
 use glomers_check::{Text, Validity};
 use glomers_world::Journal;
 
+use super::controls::without_faults;
 use crate::diagnosis::trail::Trail;
 use crate::executor::{Executor, Job};
-use crate::plan::Plan;
-use crate::run::{CheckedPlan, registry};
+use crate::run::CheckedPlan;
 use crate::verdict::Conclusion;
 
 /// A larger run takes too long to replay. Unlike a duration, these limits don't depend on the
@@ -43,7 +43,7 @@ pub fn run_experiment_with(
     }
     let delivered = deliver(trail, plan, executor);
     trail.details.experiment = delivered.or_else(|| {
-        let replay = run_without_faults(&without_faults(plan)?)?;
+        let replay = run_without_faults(&CheckedPlan::new(without_faults(plan)).ok()?)?;
         match &replay.failure {
             Some(other) => failure
                 .is_shown_by(other)
@@ -73,10 +73,4 @@ fn deliver(trail: &Trail, plan: &CheckedPlan, executor: &Executor<'_>) -> Option
     job.world().exempt_from_faults(message);
     let replay = executor.run(job).ok()?.conclusion;
     trail.describe_delivery(replay.journal.as_ref()?, replay.validity)
-}
-
-fn without_faults(plan: &CheckedPlan) -> Option<CheckedPlan> {
-    let plan = plan.clone().into_plan();
-    let settings = plan.settings.without(registry::is_of_fault);
-    CheckedPlan::new(Plan { nemesis: Vec::new(), nemesis_script: None, settings, ..plan }).ok()
 }

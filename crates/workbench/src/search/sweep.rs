@@ -8,21 +8,22 @@
 //! - `aim`: the seeds that use the adversary, and the default faults;
 //! - `races`: the seeds that stall threads; `service`: the planned seeds of a test program;
 //! - `operator`: the seeds that run operator commands; `crashes`: those that test the nodes' files;
-//! - `inspection`: which of those suit the nodes; `slow_recovery`: when a seed gets more time;
+//! - `inspection`: which of those suit the nodes;
 //! - `behavior`: what a run did, as a set of features, and an estimate of what is still unseen;
 //! - `goals`: the nodes' assertions that must hold in at least one run;
+//! - `doubts`: the seeds that are unknown, or valid only with an excuse;
 //! - `report`: the failures in groups, and the verdict.
 
 mod aim;
 mod behavior;
 mod crashes;
+pub(crate) mod doubts;
 mod goals;
 pub(crate) mod inspection;
 mod operator;
 mod races;
-mod report;
+pub(crate) mod report;
 pub(crate) mod service;
-mod slow_recovery;
 mod swarm;
 
 use std::collections::btree_map::Entry;
@@ -41,6 +42,8 @@ pub use self::report::{Group, Report};
 use self::service::coverage::ServiceResult;
 use self::service::inquiry::Inquiry;
 pub use self::swarm::{Swarm, vary};
+use super::controls::{Choices, Settled};
+use super::judge::Ruling;
 use crate::executor::{ExecuteError, Executor, Job};
 use crate::plan::Plan;
 use crate::run::account::CommandTally;
@@ -54,7 +57,7 @@ use crate::workloads::test_program::ALLOWED_FAILURES;
 
 /// Increases whenever the same options and seed give a different run or verdict than in an earlier
 /// release. Results of different generations must not be counted together.
-pub const GENERATION: u32 = 4;
+pub const GENERATION: u32 = 5;
 
 /// The outcome of one run of a sweep.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -277,8 +280,7 @@ impl Seed {
         Ok(Self { plan: CheckedPlan::new(plan)?, variation, swarm, inquiry })
     }
 
-    /// Calls `run` until a run decides the seed, and returns that one. Only a planned sweep and
-    /// a slow recovery need more than one.
+    /// Calls `run` until a run decides the seed, and returns that one. Most seeds need only one.
     ///
     /// # Errors
     /// As [`Executor::run`].
@@ -288,21 +290,20 @@ impl Seed {
         run: impl Fn(&Self) -> Result<(SeedResult, T), ExecuteError>,
         conclusion: fn(&T) -> &Conclusion,
     ) -> Result<(SeedResult, T), ExecuteError> {
-        let mut has_waited = false;
         loop {
-            let (mut result, record) = run(&self)?;
-            if self.inquiry.is_none()
-                && let Some(plan) = slow_recovery::longer_plan(&self.plan, conclusion(&record))
-            {
-                (self.plan, has_waited) = (CheckedPlan::new(plan)?, true);
-                continue;
-            }
-            result.recovered_slowly = has_waited && result.validity == Verdict::Valid;
+            let choices = self.inquiry.as_ref().map_or(Choices::of(&self.plan), Inquiry::choices);
+            let run_plan = |plan: &CheckedPlan| {
+                let (plan, variation) = (plan.clone(), self.variation.clone());
+                run(&Self { plan, variation, swarm: self.swarm, inquiry: None })
+            };
+            let Settled { ruling, run: (mut result, record), .. } =
+                choices.settle(&self.plan, run_plan, |(_, record)| conclusion(record))?;
+            result.recovered_slowly = ruling == Ruling::Waited && result.validity == Verdict::Valid;
             // The constant keeps the planner out of the playground's download.
             let Some(inquiry) = self.inquiry.as_mut().filter(|_| HAS_SUPERVISOR) else {
                 return Ok((result, record));
             };
-            if !inquiry.reconsider(conclusion(&record), executor)? {
+            if !inquiry.reconsider(ruling, conclusion(&record), executor)? {
                 // The coverage says what was left out.
                 let service = Some(inquiry.result.clone());
                 return Ok((

@@ -5,6 +5,7 @@
 mod counters;
 mod edited;
 mod kafka;
+mod late;
 mod leases;
 mod lin_kv;
 mod phases;

@@ -5,11 +5,14 @@ use std::path::PathBuf;
 use clap::Args;
 use glomers_protocol::text::count;
 
+use super::sweep::summary::Summary;
 use super::sweep::{replay_commands, total};
+use crate::cli::args::store::StoreArgument;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
-use crate::store::sweep_file::{Collected, list_ranges};
+use crate::cli::terminal::verdict::Format;
+use crate::store::sweep_file::{Collected, Header, list_ranges};
 
 /// The options of `glomers merge`.
 #[derive(Debug, Args)]
@@ -17,6 +20,13 @@ pub(crate) struct MergeArguments {
     /// The files written by `glomers sweep --out`.
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
+
+    /// The output format. With a machine-readable format, the report goes to stderr.
+    #[arg(long, value_name = "FORMAT", default_value = "human")]
+    format: Format,
+
+    #[command(flatten)]
+    store: StoreArgument,
 }
 
 impl MergeArguments {
@@ -31,7 +41,7 @@ impl MergeArguments {
             let lines = count(damaged, "line");
             output::note(&format!("warning: {lines} could not be read. Was a process killed?"));
         }
-        let header = header.filter(|header| {
+        let current = header.as_ref().filter(|header| {
             if !header.is_current() {
                 output::note(
                     "warning: another version of Glomers wrote these results. Its seeds give \
@@ -42,7 +52,7 @@ impl MergeArguments {
         });
         if let Some(seed) = results.differing().first() {
             let seeds = count(results.differing().len() as u64, "seed");
-            let advice = match header {
+            let advice = match current {
                 Some(_) => {
                     "`glomers test --virtual --check-determinism` shows where two runs differ"
                 }
@@ -62,9 +72,20 @@ impl MergeArguments {
             ));
         }
         let report = results.report().with_skipped(total(&missing));
-        let commands = header.map(|header| replay_commands(&report, &header.argv));
-        let commands = commands.unwrap_or_default();
-        output::print(&format!("{}{commands}{}\n", report.details(), report.summary()))?;
-        Ok(ExitStatus::of(report.tally().validity()))
+        let seeds = report.results().iter().map(|it| it.seed..it.seed.saturating_add(1));
+        let seeds = seeds.chain(missing).reduce(|a, b| a.start.min(b.start)..a.end.max(b.end));
+        let workload = header.as_ref().map_or("", Header::workload);
+        let mut summary = Summary::of_sweep(workload, &seeds.unwrap_or_default(), &report, 0);
+        let argv = current.map(|header| header.argv.as_slice());
+        summary.details.extend(argv.map(|argv| replay_commands(&report, argv)));
+        summary.add_page(&report, header.iter().flat_map(|it| it.grids.clone()).collect(), argv);
+        summary.store = Some(self.store.path);
+        self.format.print_prose(&summary.details)?;
+        // Without this line, stdout is the same as that of a single process with `--out`.
+        if let Some(line) = summary.write_page() {
+            output::note(&line);
+        }
+        summary.publish_verdict(self.format)?;
+        Ok(ExitStatus::of(summary.validity))
     }
 }

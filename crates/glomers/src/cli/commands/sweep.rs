@@ -1,46 +1,41 @@
 //! `glomers sweep`: one test, many seeds, all CPUs.
 
+mod budget;
+mod examples;
 mod exhaustive;
-mod summary;
+mod run;
+pub(super) mod summary;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::num::NonZero;
 use std::ops::{ControlFlow, Range};
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::Args;
 use glomers_check::Mode;
 use glomers_protocol::text::{escape, escape_lines};
 use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::internal::{
-    Additions, OpenChoices, Untested, default_seeds, inspect, survey,
-};
+use glomers_workbench::internal::{Additions, OpenChoices, default_seeds, inspect, survey};
 use glomers_workbench::plan::{KillStorage, Plan};
 use glomers_workbench::run::CheckedPlan;
-use glomers_workbench::search::sweep::{self, Report, Results, SeedResult, Swarm, Verdict};
-use glomers_workbench::verdict::{Conclusion, Failure};
+use glomers_workbench::search::sweep::{self, Report, Swarm};
+use glomers_workbench::verdict::Conclusion;
 use glomers_world::internal::used_files;
 
-use self::summary::Summary;
-use crate::cli::args::Sources;
+use self::budget::{Budget, NO_END};
+use self::examples::MAX_STORED;
+use self::run::Test;
+use crate::cli::args::{Sources, values};
 use crate::cli::baseline;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::settings::{Settings, TestDescription};
 use crate::cli::terminal::bar::Bar;
 use crate::cli::terminal::output;
-use crate::cli::terminal::search::SearchProgress;
 use crate::cli::terminal::verdict::Format;
-use crate::execution::seeds::{self, UnstoredRun};
 use crate::execution::shard::ShardArgument;
-use crate::store::sweep_file::{Header, SweepFile};
 use crate::text::shell;
-
-/// How many failures get a run directory, each the quickest of its group.
-const MAX_STORED: usize = 5;
-
-/// A sweep gives up on a cluster that does not start in this many seeds. Each may take seconds.
-const MAX_FAILED_STARTS: u32 = 3;
 
 /// The options of `glomers sweep`.
 #[derive(Debug, Args)]
@@ -49,11 +44,16 @@ pub(crate) struct SweepArguments {
     test: TestDescription,
 
     /// The seeds to run, such as 0..1000. The end of the range is excluded. For a service, the
-    /// default grows to cover its planned faults, up to 0..200.
-    #[arg(long, value_name = "RANGE", default_value = "0..100", value_parser = seed_range)]
+    /// default grows to cover its planned faults, up to 0..200. With --budget, the range needs no
+    /// end, and the default is `0..`.
+    #[arg(long, value_name = "RANGE", default_value = "0..100", value_parser = open_range)]
     seeds: Range<u64>,
 
-    /// Run only this seed, with the options and faults that it has in any sweep.
+    /// Run seeds until this much real time has passed, such as 10m, and give a verdict on those.
+    #[arg(long, value_name = "TIME", value_parser = values::positive_seconds)]
+    budget: Option<Duration>,
+
+    /// Run only this seed, with the options and faults that it has in any sweep, and store its run.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(..u64::MAX))]
     seed: Option<u64>,
 
@@ -108,11 +108,8 @@ impl SweepArguments {
         if self.out.is_some() {
             used_files::start_recording();
         }
-        if sources.is_typed("seeds") {
-            sources.warn_unused(&["seed"], "with --seeds");
-        } else if let Some(seed) = self.seed {
-            self.seeds = seed..seed + 1;
-        }
+        let budget = self.budget.map(Budget::start);
+        self.choose_seeds(sources)?;
         let (plan, settings) = self.test.resolve(self.seeds.start, sources)?;
         if let Some(arrivals) = self.exhaustive {
             if plan.has_tcp() {
@@ -120,7 +117,7 @@ impl SweepArguments {
                     so it can't be used with --cluster or --simulate-tcp.";
                 return Err(CliError::Arguments(problem.to_owned()));
             }
-            let unused = ["fixed", "jobs", "stop-at-first", "shard"];
+            let unused = ["fixed", "jobs", "stop-at-first", "shard", "budget"];
             sources.warn_unused(&unused, "with --exhaustive");
             return exhaustive::run(&plan, &settings, arrivals, self.format, self.quiet);
         }
@@ -131,13 +128,18 @@ impl SweepArguments {
         let swarm = if self.fixed { Swarm::NONE } else { open_choices(&|name| sources.has(name)) };
         let is_bare = !sources.has("nemesis") && !sources.has_challenge() && !plan.has_faults();
         let faulty = sweep::with_default_faults(&plan).filter(|_| is_bare && swarm.faults);
+        let chosen_storage =
+            sources.has("nemesis-kill-storage").then_some(plan.nemesis_kill_storage);
         let mut plan = faulty.unwrap_or_else(|| plan.into_plan());
+        plan.nemesis_kill_storage = chosen_storage.unwrap_or(plan.nemesis_kill_storage);
         let additions = self.allow_additions(&mut plan, is_bare, swarm, sources);
-        match inspect(&mut plan, additions, &settings.executor(NonZero::new(1))) {
+        let bar = Bar::new("sweep", None, "looking for the threads and files of the nodes");
+        let state_files = match inspect(&mut plan, additions, &settings.executor(NonZero::new(1))) {
             // The report says that no seed has run. A file must not get the wrong plan.
-            Err(ExecuteError::Canceled) if self.out.is_none() => {}
+            Err(ExecuteError::Canceled) if self.out.is_none() => BTreeSet::new(),
             inspected => inspected?,
-        }
+        };
+        drop(bar);
         // The header of a file of results has the plan, so it lists only what matters.
         plan.load.adds_faults &= plan.load.runs_commands || !plan.durable_roles.is_empty();
         plan.load.adds_power_failures &= plan.load.adds_faults;
@@ -152,94 +154,40 @@ impl SweepArguments {
             ControlFlow::Continue((plan, _)) => plan,
             ControlFlow::Break(status) => return Ok(status),
         };
-        let shard = self.seeds_of_shard()?;
-        let (seeds, mut file, mut results) = match &self.out {
-            None => (Vec::from([shard.clone()]), None, Results::default()),
-            Some(path) => {
-                let Settings { program, mode, argv, .. } = &settings;
-                let header = Header::new(&plan, swarm, *mode, program, &self.seeds, argv)?;
-                let (file, results) = SweepFile::open(path, header, program)?;
-                (results.missing(shard.clone()), Some(file), results)
-            }
-        };
-        let executor = settings.executor(self.jobs);
-        let seed_count = total(&seeds);
-        let mut progress =
-            SearchProgress::new(&plan.workload, "seed", Some(seed_count), self.quiet);
-        let (mut done, mut written, mut reported) = (0, Ok(()), BTreeSet::new());
-        // Counts the seeds of a cluster until one of them reaches its first operation.
-        let mut failed_starts = plan.host_kind().has_servers().then_some(0);
-        let (mut shortest, stores_runs) = (ShortestFailures::default(), file.is_none());
+        let has_default_faults = is_bare && (plan.nodes.len() > 1 || plan.load.adds_faults);
+        let preface = has_default_faults.then(|| describe_default_faults(&plan, &state_files));
         let has_official_faults = sources.has_challenge()
             && !sources.is_typed("nemesis")
             && plan.nemesis_script.is_none();
-        let mut see = |mut result: SeedResult| {
-            done += 1;
-            progress.show(done);
-            let is_invalid = result.validity == Verdict::Invalid;
-            if is_invalid
-                && !self.quiet
-                && reported.insert(result.failure.as_ref().map(Failure::identity))
-            {
-                output::note(&format!("seed {}: {}", result.seed, escape(&result.sentence)));
-            }
-            // A challenge may be solved without any message that its partitions could drop.
-            result.untested.take_if(|it| *it == Untested::Faults && has_official_faults);
-            results.add(&mut result);
-            written = file.as_mut().map_or(Ok(()), |file| file.add(&result));
-            failed_starts = failed_starts.filter(|_| result.operations == 0).map(|it| it + 1);
-            let is_over = written.is_err()
-                || (is_invalid && self.stop_at_first)
-                || failed_starts == Some(MAX_FAILED_STARTS);
-            if is_over { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-        };
-        let seeds = seeds.into_iter().flatten();
-        let swept = if stores_runs {
-            seeds::sweep(&executor, &settings.program, (&plan, swarm), seeds, |result, run| {
-                shortest.add(&result, run);
-                see(result)
-            })
+        let test = Test { plan, swarm, settings, has_official_faults };
+        let swept = self.run_seeds(&test, budget)?;
+        self.format.print_prose(&preface.unwrap_or_default())?;
+        self.report(&test, swept)
+    }
+
+    fn choose_seeds(&mut self, sources: &Sources) -> Result<(), CliError> {
+        if sources.is_typed("seeds") {
+            sources.warn_unused(&["seed"], "with --seeds");
+            self.seed = None;
+        } else if let Some(seed) = self.seed {
+            self.seeds = seed..seed + 1;
+        } else if self.budget.is_some() && !sources.has("seeds") {
+            self.seeds.end = NO_END;
+        }
+        let is_open = sources.value("seeds").is_some_and(|it| it.trim_end().ends_with(".."));
+        let problem = if is_open && self.budget.is_none() {
+            "a range of seeds without an end needs a budget, such as --budget 10m."
+        } else if self.is_endless() && self.shard.is_some() {
+            "--shard needs a range of seeds with an end, such as --seeds 0..10000."
         } else {
-            sweep::sweep(&executor, &plan, swarm, seeds, see)
+            return Ok(());
         };
-        drop(progress);
-        written?;
-        let is_interrupted = is_interrupted(swept)?;
-        let skipped = total(&results.missing(shard));
-        if failed_starts == Some(MAX_FAILED_STARTS) {
-            output::note(&format!(
-                "The sweep stopped, because its first {MAX_FAILED_STARTS} seeds ran no operation. \
-                 To see the servers' logs, run `{}` with the same cluster.",
-                shell::own("test")
-            ));
-        }
-        let report = results.report().with_skipped(skipped);
-        let reused = report.results().len() - done as usize;
-        let mut summary = Summary::of_sweep(&plan, &self.seeds, &report, reused);
-        if stores_runs {
-            summary.add_page(&plan, &report, &settings);
-        }
-        if is_bare && (plan.nodes.len() > 1 || plan.load.adds_faults) {
-            self.format.print_prose(&describe_default_faults(&plan))?;
-        }
-        self.format.print_prose(&summary.details)?;
-        if !is_interrupted {
-            for (group, failure) in report.groups().iter().zip(&mut summary.failures) {
-                let Some((_, run)) = shortest.0.remove(&group.failure.identity()) else { continue };
-                let name = format!("seed {}", run.plan.seed);
-                failure.store(&name, self.format, || settings.store_seed(run))?;
-            }
-        }
-        // These sweeps have not stored all their failures.
-        if file.is_some() || executor.check().is_err() {
-            self.format.print_prose(&replay_commands(&report, &settings.argv))?;
-        }
-        if executor.check().is_err() {
-            output::note("The sweep was interrupted.");
-        }
-        summary.publish(self.format)?;
-        executor.check()?;
-        Ok(ExitStatus::of(summary.validity))
+        Err(CliError::Arguments(problem.to_owned()))
+    }
+
+    /// Whether only the budget ends the sweep.
+    fn is_endless(&self) -> bool {
+        self.budget.is_some() && self.seeds.end == NO_END
     }
 
     /// Lets the seeds add to the plan what the options leave open.
@@ -299,24 +247,6 @@ impl SweepArguments {
     }
 }
 
-/// The shortest run of each of the report's first groups, with its rank in the report.
-#[derive(Default)]
-struct ShortestFailures(BTreeMap<String, ((bool, u64, u64), UnstoredRun)>);
-
-impl ShortestFailures {
-    fn add(&mut self, result: &SeedResult, run: Option<UnstoredRun>) {
-        let (Some(failure), Some(run)) = (&result.failure, run) else { return };
-        let rank = (failure.is_about_success(), result.operations, result.seed);
-        if self.0.get(&failure.identity()).is_none_or(|(best, _)| rank < *best) {
-            self.0.insert(failure.identity(), (rank, run));
-        }
-        if self.0.len() > MAX_STORED {
-            let last = self.0.values().map(|(rank, _)| *rank).max();
-            self.0.retain(|_, (rank, _)| Some(*rank) != last);
-        }
-    }
-}
-
 /// Whether a search was interrupted, so that its results so far can be reported. Other errors are
 /// returned.
 pub(super) fn is_interrupted(ended: Result<(), ExecuteError>) -> Result<bool, ExecuteError> {
@@ -350,17 +280,23 @@ pub(super) fn total(seeds: &[Range<u64>]) -> u64 {
 }
 
 /// The faults of a sweep that names none, and how to add more.
-fn describe_default_faults(plan: &Plan) -> String {
+fn describe_default_faults(plan: &Plan, state_files: &BTreeSet<PathBuf>) -> String {
     let mut added = String::new();
     if !plan.durable_roles.is_empty() {
-        added += "The nodes keep files, so some seeds crash them and make their disks fail.\n";
+        let name = state_files.first().map(|path| path.to_string_lossy());
+        added += &format!(
+            "The nodes keep files{}, so some seeds crash them and make their disks fail.\n",
+            name.map(|name| format!(", such as `{}`", escape(&name))).unwrap_or_default()
+        );
     }
     if plan.load.runs_commands && plan.load.adds_faults {
         added += "Some seeds aim kills, pauses and partitions into the operator commands.\n";
     }
     if plan.nemesis.is_empty() {
         let faults = match (added.is_empty(), plan.load.stalls_some_seeds) {
-            (false, _) => "To add other faults: --nemesis adversary,partition,loss,kill",
+            (false, _) => {
+                "To choose the faults: --nemesis adversary,partition,loss,kill, or --nemesis none"
+            }
             (_, true) => {
                 "The network had no faults. To add some: --nemesis adversary,partition,loss,stall"
             }
@@ -370,9 +306,8 @@ fn describe_default_faults(plan: &Plan) -> String {
     }
     let clocks = if plan.host_kind().has_servers() { "" } else { ", and sets clocks back" };
     let stall = if plan.load.stalls_some_seeds { ", stall" } else { "" };
-    let durable = if plan.durable_roles.values().max() == Some(&false) { "keep" } else { "sync" };
     format!(
-        "Faults: {}{stall}.\nThe adversary also kills nodes that {durable} files{clocks}.\n{added}\
+        "Faults: {}{stall}.\nThe adversary also kills nodes that keep files{clocks}.\n{added}\
          To choose the faults, list them after --nemesis, or use --nemesis none.\n\n",
         plan.nemesis.join(", ")
     )
@@ -410,6 +345,14 @@ pub(super) fn warn_about_one_seed(sources: &Sources) {
             "warning: --seeds {seed} runs only seed {seed}. For {seed} seeds, use --seeds \
              0..{seed}."
         ));
+    }
+}
+
+/// Like [`seed_range`], or `100..`.
+fn open_range(text: &str) -> Result<Range<u64>, String> {
+    match text.trim_end().strip_suffix("..").map(|start| start.trim().parse()) {
+        Some(Ok(start)) if start < NO_END => Ok(start..NO_END),
+        _ => seed_range(text),
     }
 }
 

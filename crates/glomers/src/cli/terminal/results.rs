@@ -1,7 +1,7 @@
 //! The results of several runs: a human-readable summary, a JUnit report for CI servers, and
 //! annotations for GitHub.
 
-mod github;
+pub(crate) mod github;
 
 use std::time::Duration;
 

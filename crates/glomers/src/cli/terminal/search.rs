@@ -36,12 +36,25 @@ impl SearchProgress {
     }
 
     pub(crate) fn show(&mut self, done: u64) {
-        self.bar.show(done, "");
+        self.show_with(done, 0, None);
+    }
+
+    /// Also shows how many units are invalid, and how much of a budget is left.
+    pub(crate) fn show_with(&mut self, done: u64, invalid: u64, left: Option<Duration>) {
+        let invalid = (invalid > 0).then(|| format!(", {} invalid", grouped(invalid)));
+        let left = left.map(|left| match left.as_secs() {
+            seconds @ ..120 => format!(", {seconds} s left"),
+            seconds => format!(", {} min left", seconds / 60),
+        });
+        let rest: String = invalid.into_iter().chain(left).collect();
+        self.bar.show(done, rest.as_str());
         if !self.is_quiet && !self.bar.is_shown() && self.last_line.elapsed() >= LINE_INTERVAL {
             self.last_line = Stopwatch::start();
             output::note(&match self.total {
-                Some(total) => format!("{} of {} tried", grouped(done), count(total, self.unit)),
-                None => format!("{} tried", count(done, self.unit)),
+                Some(total) => {
+                    format!("{} of {} tried{rest}", grouped(done), count(total, self.unit))
+                }
+                None => format!("{} tried{rest}", count(done, self.unit)),
             });
         }
     }

@@ -154,7 +154,7 @@ impl Row {
         let metric =
             |metric: Option<f64>| metric.map(|metric| format!("{metric:.2}")).unwrap_or_default();
         let related = Related::read(&run.directory);
-        let groups = related.sweep.iter().flat_map(|sweep| &sweep.groups);
+        let groups = related.sweep.iter().flat_map(|it| it.groups.iter().chain(&it.doubts));
         let failed = groups.map(|group| group.count).reduce(u64::saturating_add);
         Self {
             address: encoded(&run.relative),

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use glomers_check::{Finding, Mode, RemarkKind};
 use glomers_workbench::plan::Plan;
 use glomers_workbench::run::Ending;
+use glomers_workbench::search::sweep::GENERATION;
 use glomers_workbench::verdict::{Conclusion, Warning};
 use glomers_world::ClockKind;
 use serde::de::Error as _;
@@ -181,6 +182,11 @@ impl RunFile {
         Ok(run)
     }
 
+    /// Whether a sweep whose seeds give other runs by now has stored this run.
+    pub(crate) fn is_of_other_generation(run: &serde_json::Value) -> bool {
+        run["argv"][1] == "sweep" && run["sweep_generation"] != GENERATION
+    }
+
     /// The mode of a stored run's checkers. Released versions recorded only the command line.
     pub(crate) fn read_mode(directory: &Path) -> Mode {
         let run = Self::read_json(directory).unwrap_or_default();
@@ -203,11 +209,19 @@ impl RunFile {
             mode: &'static str,
             #[serde(skip_serializing_if = "Option::is_none")]
             architecture: Option<&'static str>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            sweep_generation: Option<u32>,
         }
         let mode = if mode == Mode::Compat { "compat" } else { "strict" };
         let architecture = self.program.architecture(&self.plan);
-        let text = serde_json::to_string_pretty(&Extended { run: self, mode, architecture })
-            .expect("a plan serializes to JSON");
+        let sweep_generation = self.argv.get(1).filter(|it| *it == "sweep").map(|_| GENERATION);
+        let text = serde_json::to_string_pretty(&Extended {
+            run: self,
+            mode,
+            architecture,
+            sweep_generation,
+        })
+        .expect("a plan serializes to JSON");
         directory.write(files::RUN, text + "\n")
     }
 }
@@ -215,19 +229,20 @@ impl RunFile {
 /// Adds the options that the command line of an earlier version needs to rerun the same test:
 ///
 /// - `--txn`, if a kafka run sent transactions because of `--max-txn-length` alone;
-/// - `--revision 0`, if a run under virtual time has a plan without a revision.
+/// - `--revision`, if a run under virtual time has a plan of an earlier revision.
 fn upgrade_argv(run: &mut serde_json::Value) {
     let plan = &run["plan"];
     let length = plan["settings"]["max-txn-length"].as_str().and_then(|it| it.parse::<u64>().ok());
     let has_transactions = plan["workload"] == "kafka" && length > Some(1);
-    let is_first_revision = plan["revision"].is_null() && run["clock"] == "virtual";
+    let revision = plan["revision"].as_u64().unwrap_or(0);
+    let is_earlier = revision < Plan::REVISION.into() && run["clock"] == "virtual";
     let Some(argv) = run.get_mut("argv").and_then(serde_json::Value::as_array_mut) else { return };
     // The other commands take their plan from a stored run.
     if !argv.get(1).is_some_and(|command| command == "test" || command == "sweep") {
         return;
     }
     let added: [(bool, &[&str]); 2] =
-        [(has_transactions, &["--txn"]), (is_first_revision, &["--revision", "0"])];
+        [(has_transactions, &["--txn"]), (is_earlier, &["--revision", &revision.to_string()])];
     for (is_needed, words) in added {
         let end = argv.iter().position(|word| word == "--").unwrap_or(argv.len());
         if is_needed && !argv[..end].iter().any(|word| word == words[0]) {

@@ -1,9 +1,7 @@
 //! Which hosts keep their state in files, and so are meant to survive a kill.
 
-use std::fs::DirEntry;
-use std::path::Path;
-
 use glomers_world::World;
+use glomers_world::internal::recovered_files;
 
 use super::{Cluster, Hosting};
 use crate::plan::Kind;
@@ -26,26 +24,20 @@ impl Cluster {
         self.hosts[node].has_synced || self.is_durable(world, node)
     }
 
-    /// What the current process of each host has done with its directory.
+    /// What each host has done with its files.
     pub(crate) fn file_uses(&self, world: &World) -> Vec<FileUse> {
-        (0..self.hosts.len()).map(|node| self.file_use(world, node).unwrap_or_default()).collect()
+        (0..self.hosts.len()).map(|node| self.file_use(world, node)).collect()
     }
 
-    fn file_use(&self, world: &World, node: usize) -> Option<FileUse> {
-        let Hosting::Lockstep(specification) = &self.hosting else { return None };
-        let (host, process) = (&self.hosts[node], self.running_host(world, node)?);
-        let is_configuration =
-            |path: &Path| host.kind != Kind::Node && self.servers().has_initial_file(node, path);
-        if host.kind.is_driver() {
-            None
-        } else if world.has_synced(process) {
-            Some(FileUse::Syncs)
-        } else if !world.files_read(process).iter().all(|path| is_configuration(path)) {
-            Some(FileUse::Reads)
-        } else {
-            let is_used = |it: DirEntry| it.metadata().is_ok_and(|it| it.is_dir() || it.len() > 0);
-            let entries = specification(&host.name, host.disk).directory.read_dir().ok()?;
-            entries.flatten().any(is_used).then_some(FileUse::HasFiles)
+    fn file_use(&self, world: &World, node: usize) -> FileUse {
+        let host = &self.hosts[node];
+        if !matches!(self.hosting, Hosting::Lockstep(_)) || host.kind.is_driver() {
+            return FileUse::default();
         }
+        let mut recovered = self.running_host(world, node).map(|it| recovered_files(world, it));
+        if let Some(files) = recovered.as_mut().filter(|_| host.kind != Kind::Node) {
+            files.retain(|file| !self.servers().has_initial_file(node, &file.path));
+        }
+        FileUse { has_synced: host.has_synced || self.has_synced(world, node), recovered }
     }
 }

@@ -11,9 +11,8 @@ use crate::plan::{HostKind, KillStorage, Plan};
 use crate::run::nemeses::adversary::FAULTS;
 use crate::run::nemeses::{self, ADVERSARY};
 use crate::text::joined;
+use crate::workloads;
 
-/// The workloads that promise a total order, which nodes usually provide by consensus.
-const CONSENSUS_WORKLOADS: [&str; 2] = ["lin-kv", "txn-list-append"];
 /// Faults that any such node must tolerate. Maelstrom never duplicates messages, and kills need
 /// storage, so those two must be named.
 const DEFAULT_FAULTS: [&str; 6] =
@@ -72,8 +71,17 @@ fn has_volatile_host(plan: &Plan) -> bool {
     plan.hosts().iter().any(|host| host.is_volatile && host.accepts("kill"))
 }
 
+/// Whether the workload's checker requires a total order, which nodes usually provide by consensus.
 pub(super) fn is_consensus(plan: &Plan) -> bool {
-    plan.workload_file.is_none() && CONSENSUS_WORKLOADS.contains(&plan.workload.as_str())
+    workloads::of(plan).is_ok_and(|it| it.checker.is_linear() || it.checker.name == "list-append")
+}
+
+/// Keeps the default adversary from killing nodes that sync files, but never read them.
+pub(super) fn forbid_kills(plan: &mut Plan) {
+    if plan.has_fault(ADVERSARY) {
+        let others = plan.settings.words(&FAULTS).into_iter().filter(|it| *it != "kill-durable");
+        plan.settings.set(&FAULTS, &joined(others, ",")).expect("these are the setting's words");
+    }
 }
 
 /// Decides whether a seed uses the adversary, and leaves only the seed's possible random faults in

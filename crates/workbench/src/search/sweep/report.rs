@@ -9,8 +9,10 @@ use glomers_check::internal::CompactSort;
 use glomers_protocol::text::{escape, list};
 
 use super::behavior::Features;
+use super::doubts::Doubt;
 use super::service::coverage::PlanCoverage;
-use super::{Coverage, Goals, SeedResult, Verdict, operator, slow_recovery};
+use super::{Coverage, Goals, SeedResult, Verdict, operator};
+use crate::search::controls::LONG_RECOVERY;
 use crate::text::count;
 use crate::verdict::{Failure, Tally, headline};
 use crate::workloads::test_program::grouped_messages;
@@ -129,22 +131,7 @@ impl Report {
         }
         let is_invalid = !self.groups.is_empty();
         let validity = self.tally().validity();
-        for is_inconclusive in [false, true] {
-            let unknown = self.results.iter().filter(|run| run.validity == Verdict::Unknown);
-            let runs: Vec<_> =
-                unknown.filter(|run| run.tested_too_little == is_inconclusive).collect();
-            let outcome = match (is_inconclusive, runs.len()) {
-                (_, 0) => continue,
-                (false, _) => "had no verdict",
-                (true, 1) => "was inconclusive",
-                (true, _) => "were inconclusive",
-            };
-            // These seeds matter less than a failure, so they get no example then.
-            let rank = if is_invalid { MAX_DETAILED } else { 0 };
-            let group = Group::new(runs);
-            text += &group.describe(outcome, rank);
-            text.extend(self.advice(&group).filter(|_| !is_invalid));
-        }
+        text += &self.undecided();
         let mut omissions =
             self.results.iter().filter_map(|run| Some((run.seed, run.omission.as_ref()?)));
         if let Some((seed, first)) = omissions.next() {
@@ -170,7 +157,7 @@ impl Report {
         let stalls = self.stalls();
         if !is_invalid {
             text.extend(self.progress().into_iter().chain(commands).chain(stalls.clone()));
-            text.extend(slow_recovery::describe(&self.results));
+            text.extend(self.late_seeds());
         }
         // The estimate knows only messages, and nothing about the orders of threads.
         if validity == Validity::Valid
@@ -182,6 +169,30 @@ impl Report {
             let _ = writeln!(text, "{}", self.coverage);
         }
         text
+    }
+
+    /// The groups of unknown seeds. They matter less than a failure, so they get no example then.
+    fn undecided(&self) -> String {
+        let detailed = if self.groups.is_empty() { MAX_DETAILED } else { 0 };
+        let (mut text, mut others, mut hints) = (String::new(), Vec::new(), Vec::new());
+        for (index, (doubt, group)) in doubts(self).into_iter().enumerate() {
+            let outcome = match (doubt, group.seeds.len()) {
+                (Doubt::Excused(_) | Doubt::Late, _) => continue,
+                (Doubt::Unknown(_), _) if index >= detailed => {
+                    others.extend(self.results.iter().filter(|it| group.seeds.contains(&it.seed)));
+                    continue;
+                }
+                (Doubt::Unknown(_), _) => "had no verdict",
+                (Doubt::Inconclusive, 1) => "was inconclusive",
+                (Doubt::Inconclusive, _) => "were inconclusive",
+            };
+            text += &group.describe(outcome, MAX_DETAILED - detailed);
+            hints.extend(self.advice(&group).filter(|it| detailed > 0 && !hints.contains(it)));
+        }
+        if !others.is_empty() {
+            text += &Group::new(others).describe("had no verdict", MAX_DETAILED);
+        }
+        text + &hints.concat()
     }
 
     /// What a sweep with planned faults has tried.
@@ -250,6 +261,18 @@ impl Report {
         })
     }
 
+    /// A line on the seeds that passed only with more time, if there are any.
+    fn late_seeds(&self) -> Option<String> {
+        let mut late = self.results.iter().filter(|run| run.recovered_slowly);
+        let first = late.next()?.seed;
+        Some(format!(
+            "In {}, such as seed {first}, the nodes caught up only when given {} s. To make that a \
+             failure, set --recovery-time.\n",
+            count(1 + late.count() as u64, "seed"),
+            LONG_RECOVERY.as_secs()
+        ))
+    }
+
     /// Lines on the search for races, if any thread was stalled.
     fn stalls(&self) -> Option<String> {
         let counts = self.results.iter().filter_map(|run| run.stalls).filter(|it| *it > 0);
@@ -285,6 +308,17 @@ impl Report {
     }
 }
 
+/// The doubtful seeds of a sweep in groups, which have no failure.
+pub fn doubts(report: &Report) -> Vec<(Doubt, Group)> {
+    let mut by_doubt: BTreeMap<Doubt, Vec<&SeedResult>> = BTreeMap::new();
+    for result in &report.results {
+        if let Some(doubt) = Doubt::of(result) {
+            by_doubt.entry(doubt).or_default().push(result);
+        }
+    }
+    by_doubt.into_iter().map(|(doubt, runs)| (doubt, Group::new(runs))).collect()
+}
+
 /// Faults miss in some seeds of any sweep. But if all valid seeds tested nothing, none counts.
 fn discount_untested(results: Vec<SeedResult>) -> Vec<SeedResult> {
     if results.iter().any(|run| run.validity != Verdict::Unknown && run.untested.is_none()) {
@@ -310,7 +344,7 @@ impl Group {
         Self {
             failure: first.failure.clone().unwrap_or_default(),
             seeds: runs.iter().map(|run| run.seed).collect(),
-            sentence: first.sentence.clone(),
+            sentence: Doubt::message(first).to_owned(),
             variation: first.variation.clone(),
             operations: first.operations,
         }

@@ -94,7 +94,7 @@ pub(super) fn run(stages: &[Stage], is_quiet: bool) -> Result<Searched, CliError
             {
                 continue;
             }
-            (true, _) => (all, stage.sweep(is_quiet)?),
+            (true, _) => stage.sweep(is_quiet)?,
             (false, _) if kind.needs_supervisor() => (0, None),
             (false, _) => (1, stage.run_in_real_time(is_quiet)?),
         };
@@ -106,10 +106,11 @@ pub(super) fn run(stages: &[Stage], is_quiet: bool) -> Result<Searched, CliError
         passed.extend(runs(tried));
         omitted.extend(runs(all - tried));
     }
-    let parts = [
-        ("The node also passes ", passed),
-        ("Not tried, because this system has no virtual time: ", omitted),
-    ];
+    let reason = match is_virtual {
+        true => "Not tried, because no thread could be stalled: ",
+        false => "Not tried, because this system has no virtual time: ",
+    };
+    let parts = [("The node also passes ", passed), (reason, omitted)];
     let parts = parts.iter().filter(|(_, runs)| !runs.is_empty());
     let sentences: Vec<String> =
         parts.map(|(lead, runs)| format!("{lead}{}.", runs.join(", and "))).collect();
@@ -129,8 +130,9 @@ impl Stage {
         Ok(Some(report).filter(|report| exit_status(report) != ExitStatus::Valid))
     }
 
-    /// Sweeps until a seed is invalid. If the sweep does not pass, stores the run to blame.
-    fn sweep(&self, is_quiet: bool) -> Result<Option<Report>, CliError> {
+    /// Sweeps until a seed is invalid. Returns how many seeds had the stage's condition, and if the
+    /// sweep does not pass, the stored run to blame.
+    fn sweep(&self, is_quiet: bool) -> Result<(u64, Option<Report>), CliError> {
         let Self { sweep: Sweep { kind, seeds, .. }, plan, settings } = self;
         let mut progress =
             SearchProgress::new(kind.phrase(), "seed", Some(seeds.end - seeds.start), is_quiet);
@@ -148,18 +150,24 @@ impl Stage {
             if is_invalid { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         };
         let executor = settings.executor(None);
-        seeds::sweep(&executor, &settings.program, (plan, self.swarm()), seeds.clone(), see)?;
+        let mut plan = plan.clone().into_plan();
+        // The task states no deadline for the load that the search adds.
+        plan.load.waits_for_recovery = true;
+        let (test, is_wanted) =
+            ((&plan, self.swarm()), |it: &SeedResult| it.validity != Verdict::Valid);
+        seeds::sweep(&executor, &settings.program, test, seeds.clone(), is_wanted, see)?;
         drop(progress);
         let report = results.report();
+        let tried = report.results().iter().filter(|run| run.stalls != Some(0)).count() as u64;
         if report.tally().validity() == Validity::Valid {
-            return Ok(None);
+            return Ok((tried, None));
         }
         let stored = reason.map(|run| settings.store_seed(run)).transpose()?;
         let problem =
             || CliError::Arguments(format!("the sweep did not pass. {}", report.summary()));
         stored
             .filter(|run| run.conclusion.validity != Validity::Valid)
-            .map(Some)
+            .map(|run| (tried, Some(run)))
             .ok_or_else(problem)
     }
 }

@@ -1,22 +1,23 @@
 //! The outcome of a sweep or an exhaustive search, in each `--format`.
 
-use std::io;
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::PathBuf;
 
 use glomers_check::{Validity, Value};
-use glomers_workbench::internal::{Grid, grids};
+use glomers_workbench::internal::{Doubt, Grid, doubts};
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::exhaustive::Orders;
 use glomers_workbench::search::sweep::{Report, Verdict};
-use glomers_workbench::verdict::Failure;
 
 use crate::cli::error::CliError;
 use crate::cli::settings::Settings;
 use crate::cli::terminal::bar::Bar;
 use crate::cli::terminal::output;
+use crate::cli::terminal::results::github;
 use crate::cli::terminal::verdict::{Format, screen};
 use crate::execution;
+use crate::execution::seeds::UnstoredRun;
 use crate::platform::signals;
 use crate::report::junit::{self, Case};
 use crate::report::relations;
@@ -29,27 +30,29 @@ use crate::text::shell;
 const MAX_SEEDS: usize = 200;
 
 /// What a search found.
-pub(super) struct Summary<'a> {
+pub(crate) struct Summary<'a> {
     workload: &'a str,
     /// What was searched, such as `seeds 0..100`.
     scope: String,
-    pub(super) validity: Validity,
+    pub(crate) validity: Validity,
     /// The human-readable report, without its last line.
-    pub(super) details: String,
+    pub(crate) details: String,
     /// The last line, with the verdict.
     verdict: String,
     /// How many seeds or orders were tried, with their key in the results.
     tried: (&'static str, Value),
     /// Further results, for a test program.
     of_test: Vec<(&'static str, Value)>,
-    pub(super) failures: Vec<FailureSummary>,
+    pub(super) failures: Vec<GroupSummary>,
+    /// The seeds that are unknown or excused.
+    doubts: Vec<GroupSummary>,
     grids: Vec<Grid>,
     /// The store, if it gets the page even without a failed run.
-    store: Option<PathBuf>,
+    pub(crate) store: Option<PathBuf>,
 }
 
-/// One distinct failure.
-pub(super) struct FailureSummary {
+/// One distinct failure or doubt.
+pub(super) struct GroupSummary {
     /// Its map in the results.
     value: Value,
     /// Its part of the page.
@@ -59,8 +62,8 @@ pub(super) struct FailureSummary {
 
 impl<'a> Summary<'a> {
     /// `reused` results of the report were read from the file of `--out`.
-    pub(super) fn of_sweep(
-        plan: &'a CheckedPlan,
+    pub(crate) fn of_sweep(
+        workload: &'a str,
         seeds: &Range<u64>,
         report: &Report,
         reused: usize,
@@ -76,7 +79,10 @@ impl<'a> Summary<'a> {
         let failures = report
             .groups()
             .iter()
-            .map(|group| FailureSummary::new(&group.failure, &group.sentence, &group.seeds));
+            .map(|group| GroupSummary::new(group.failure.signs(), &group.sentence, &group.seeds));
+        let doubts = doubts(report).into_iter().map(|(doubt, group)| {
+            GroupSummary::new(&[doubt.name().to_owned()], &group.sentence, &group.seeds)
+        });
         let coverage = report.plan_coverage().map(|coverage| ("coverage", coverage.to_value()));
         let group = |(message, count): (&str, u64)| {
             Value::record([("message", Value::from(message)), ("count", count.into())])
@@ -92,7 +98,7 @@ impl<'a> Summary<'a> {
             );
         }
         Self {
-            workload: &plan.workload,
+            workload,
             scope: format!("seeds {seeds:?}"),
             validity: report.tally().validity(),
             details,
@@ -100,6 +106,7 @@ impl<'a> Summary<'a> {
             of_test: coverage.into_iter().chain(allowed).collect(),
             tried: ("seeds", Value::record(counts)),
             failures: failures.collect(),
+            doubts: doubts.collect(),
             grids: Vec::new(),
             store: None,
         }
@@ -107,10 +114,9 @@ impl<'a> Summary<'a> {
 
     pub(super) fn of_orders(plan: &'a CheckedPlan, orders: &Orders) -> Self {
         let tried = [("count", Value::from(orders.tried)), ("complete?", orders.are_all.into())];
-        let failures = orders
-            .failures
-            .iter()
-            .map(|(failure, _, sentence, _)| FailureSummary::new(failure, sentence, &[plan.seed]));
+        let failures = orders.failures.iter().map(|(failure, _, sentence, _)| {
+            GroupSummary::new(failure.signs(), sentence, &[plan.seed])
+        });
         Self {
             workload: &plan.workload,
             scope: format!("all orders of seed {}", plan.seed),
@@ -120,82 +126,135 @@ impl<'a> Summary<'a> {
             of_test: Vec::new(),
             tried: ("orders", Value::record(tried)),
             failures: failures.collect(),
+            doubts: Vec::new(),
             grids: Vec::new(),
             store: None,
         }
     }
 
-    /// Adds what only the page shows: each failed seed, and the result of each planned run.
-    pub(super) fn add_page(&mut self, plan: &CheckedPlan, report: &Report, settings: &Settings) {
-        let failed_seed = |&seed: &u64| {
+    /// Adds what only the page shows: each notable seed, and the result of each planned run. `argv`
+    /// is the sweep's command line, if this version can replay its seeds.
+    pub(crate) fn add_page(&mut self, report: &Report, grids: Vec<Grid>, argv: Option<&[String]>) {
+        let details = |&seed: &u64| {
             let result = report.results().iter().find(|result| result.seed == seed)?;
+            let command = argv.map(|argv| shell::command_line(&shell::with_seeds(argv, seed)));
             Some(FailedSeed {
                 seed,
-                sentence: result.sentence.clone(),
+                sentence: Doubt::message(result).to_owned(),
                 variation: result.variation.clone(),
                 faults: result.faults.clone(),
-                command: shell::command_line(&shell::with_seeds(&settings.argv, seed)),
+                command: command.unwrap_or_default(),
             })
         };
-        for FailureSummary { group, .. } in &mut self.failures {
-            group.details = group.seeds.iter().filter_map(failed_seed).collect();
+        for GroupSummary { group, .. } in self.failures.iter_mut().chain(&mut self.doubts) {
+            group.details = group.seeds.iter().filter_map(details).collect();
         }
-        if glomers_world::HAS_SUPERVISOR {
-            self.grids = grids(plan, report.results());
-            self.store = (!self.grids.is_empty()).then(|| settings.store.clone());
-        }
+        self.grids = grids;
+        self.grids.iter_mut().for_each(|grid| grid.fill(report.results()));
     }
 
-    fn write_page(&self) -> io::Result<Option<PathBuf>> {
+    /// Stores the runs of these seeds. Failures come last, so that one is the store's latest run.
+    pub(super) fn store_runs(
+        &mut self,
+        mut runs: BTreeMap<u64, UnstoredRun>,
+        settings: &Settings,
+        format: Format,
+    ) -> Result<(), CliError> {
+        let failed: Vec<_> =
+            self.failures.iter().map(|it| runs.remove(&it.group.seeds[0])).collect();
+        let mut lines = String::new();
+        for (seed, run) in runs {
+            let Some(report) = store_unless_interrupted(|| settings.store_seed(run))? else {
+                break;
+            };
+            let mut kind = "valid";
+            if let Some(doubt) = self.doubts.iter_mut().find(|it| it.group.seeds[0] == seed) {
+                doubt.link(&report);
+                kind = &doubt.group.kinds[0];
+            }
+            lines += &format!("Stored seed {seed} ({kind}): {}\n", shell::path(&report.directory));
+        }
+        // Beside a failure, only the page lists them.
+        if !lines.is_empty() && self.failures.is_empty() {
+            format.print_prose(&(lines + "\n"))?;
+        }
+        for (failure, run) in self.failures.iter_mut().zip(failed) {
+            let Some(run) = run else { continue };
+            failure
+                .store(&format!("seed {}", run.plan.seed), format, || settings.store_seed(run))?;
+        }
+        Ok(())
+    }
+
+    /// Writes the page, if there is a place for it, and returns a line with its path.
+    pub(crate) fn write_page(&self) -> Option<String> {
+        let [groups, doubts] = [&self.failures, &self.doubts]
+            .map(|groups| groups.iter().map(|it| it.group.clone()).collect());
         let sweep = Sweep {
             title: self.scope.clone(),
             state: Some(State::Finished(self.validity).name().to_owned()),
             verdict: self.verdict.clone(),
-            groups: self.failures.iter().map(|failure| failure.group.clone()).collect(),
+            groups,
+            doubts,
             grids: self.grids.clone(),
         };
-        let stored: Vec<_> = self.failures.iter().filter_map(|it| it.directory.clone()).collect();
-        relations::link_sweep(sweep, &stored, self.store.as_deref())
+        let all = self.failures.iter().chain(&self.doubts);
+        let stored: Vec<_> = all.filter_map(|it| it.directory.clone()).collect();
+        let has_failed_run = self.failures.iter().any(|it| it.directory.is_some());
+        let store = self.store.as_deref().filter(|_| !has_failed_run);
+        let page = relations::link_sweep(sweep, &stored, store).unwrap_or_else(|error| {
+            output::note(&format!("warning: can't write the sweep's page: {error}"));
+            None
+        });
+        Some(format!("Report: {}", shell::path(&page?)))
     }
 
-    /// Writes the page, and prints the verdict and the document of a machine-readable format. In
-    /// JUnit, the whole search is one test.
+    /// Writes the page, and publishes the verdict.
     pub(super) fn publish(&self, format: Format) -> Result<(), CliError> {
-        let failures = Value::Vector(self.failures.iter().map(|it| it.value.clone()).collect());
-        match self.write_page() {
-            Ok(Some(page)) => format.print_prose(&format!("Report: {}\n\n", shell::path(&page)))?,
-            Ok(None) => {}
-            Err(error) => output::note(&format!("warning: can't write the sweep's page: {error}")),
+        if let Some(line) = self.write_page() {
+            format.print_prose(&format!("{line}\n\n"))?;
         }
+        self.publish_verdict(format)
+    }
+
+    /// Prints the verdict and the document of a machine-readable format, and informs GitHub. In
+    /// JUnit, the whole search is one test.
+    pub(crate) fn publish_verdict(&self, format: Format) -> Result<(), CliError> {
+        let name = format!("{}, {}", self.workload, self.scope);
+        let text = format!("{}{}\n", self.details, self.verdict);
+        github::publish_search(&name, self.validity, &self.verdict, &self.details);
         format.print_prose(&format!("{}\n", self.verdict))?;
         if format == Format::Junit {
             let case = Case {
-                name: &format!("{}, {}", self.workload, self.scope),
+                name: &name,
                 class: self.workload,
                 validity: self.validity,
                 sentence: &self.verdict,
                 findings: &[],
-                output: &format!("{}{}\n", self.details, self.verdict),
+                output: &text,
                 time: None,
             };
             output::print(&junit::report("glomers sweep", [case])?)?;
         }
+        let [failures, doubts] = [&self.failures, &self.doubts]
+            .map(|groups| Value::Vector(groups.iter().map(|it| it.value.clone()).collect()));
         let head = [("workload", self.workload.into()), self.tried.clone(), ("failures", failures)];
-        let entries = head.into_iter().chain(self.of_test.clone());
+        let doubts = (!self.doubts.is_empty()).then_some(("doubts", doubts));
+        let entries = head.into_iter().chain(doubts).chain(self.of_test.clone());
         Ok(format
             .print_map(&Value::record(entries.chain([("valid?", self.validity.to_value())])))?)
     }
 }
 
-impl FailureSummary {
-    fn new(failure: &Failure, sentence: &str, seeds: &[u64]) -> Self {
+impl GroupSummary {
+    fn new(kinds: &[String], sentence: &str, seeds: &[u64]) -> Self {
         let value = Value::record([
-            ("kinds", Value::Vector(failure.signs().iter().map(Value::string).collect())),
+            ("kinds", Value::Vector(kinds.iter().map(Value::string).collect())),
             ("sentence", sentence.into()),
             ("seeds", Value::Vector(seeds.iter().map(|&seed| seed.into()).collect())),
         ]);
         let group = Group {
-            kinds: failure.signs().to_vec(),
+            kinds: kinds.to_vec(),
             sentence: sentence.to_owned(),
             count: seeds.len() as u64,
             seeds: seeds.iter().copied().take(MAX_SEEDS).collect(),
@@ -205,22 +264,21 @@ impl FailureSummary {
         Self { value, group, directory: None }
     }
 
-    /// Stores the failed run by calling `store`, and prints how to shrink it. An interrupted run is
-    /// not offered, because it may be incomplete.
+    fn link(&mut self, execution::Report { directory, .. }: &execution::Report) {
+        self.group.run = relations::name(directory);
+        self.directory = Some(directory.clone());
+        self.value.insert("directory", Value::string(directory.to_string_lossy()));
+    }
+
+    /// Stores the failed run by calling `store`, and prints how to shrink it.
     pub(super) fn store(
         &mut self,
         name: &str,
         format: Format,
         store: impl FnOnce() -> Result<execution::Report, CliError>,
     ) -> Result<(), CliError> {
-        let is_interrupted = || signals::cancel().signal().is_some();
-        let bar = Bar::new("sweep", None, "storing a failed run");
-        let stored = (!is_interrupted()).then(store).transpose()?;
-        drop(bar);
-        let Some(report) = stored.filter(|_| !is_interrupted()) else { return Ok(()) };
-        self.group.run = relations::name(&report.directory);
-        self.directory = Some(report.directory.clone());
-        self.value.insert("directory", Value::string(report.directory.to_string_lossy()));
+        let Some(report) = store_unless_interrupted(store)? else { return Ok(()) };
+        self.link(&report);
         if report.directory.join(files::WITHOUT_FAULTS).exists() {
             let steps = screen::key_steps(&report, format.columns());
             format.print_prose(&format!("What happened in {name}:\n{steps}\n"))?;
@@ -229,4 +287,13 @@ impl FailureSummary {
         let shrink = shell::own(&format!("shrink {directory}"));
         Ok(format.print_prose(&format!("Stored {name}. To shrink it:\n  {shrink}\n\n"))?)
     }
+}
+
+/// An interrupted run is not offered, because it may be incomplete.
+fn store_unless_interrupted(
+    store: impl FnOnce() -> Result<execution::Report, CliError>,
+) -> Result<Option<execution::Report>, CliError> {
+    let is_interrupted = || signals::cancel().signal().is_some();
+    let _bar = Bar::new("sweep", None, "storing a run");
+    Ok((!is_interrupted()).then(store).transpose()?.filter(|_| !is_interrupted()))
 }

@@ -33,8 +33,28 @@ pub(super) fn publish(suite: &str, runs: &[RunResult]) {
         // The runner reads both streams; stdout may hold a document.
         output::command(&annotation(run));
     }
+    add_to_summary(&summary(suite, runs));
+}
+
+/// Publishes the verdict and the report of a search, in which text from nodes is already escaped.
+pub(crate) fn publish_search(name: &str, validity: Validity, verdict: &str, details: &str) {
+    if !workflow::is_here() {
+        return;
+    }
+    if validity != Validity::Valid {
+        output::command(&workflow::command(level(validity), name, verdict));
+    }
+    let report = format!("{verdict}\n\n{}", text::shorten(details, EXPLANATION_CHARS));
+    add_to_summary(&format!("### glomers sweep: {}\n\n{}\n", markdown(name), fenced(&report)));
+}
+
+fn level(validity: Validity) -> &'static str {
+    if validity == Validity::Invalid { "error" } else { "warning" }
+}
+
+fn add_to_summary(text: &str) {
     if let Some(path) = env::var_os("GITHUB_STEP_SUMMARY")
-        && let Err(error) = append(Path::new(&path), &summary(suite, runs))
+        && let Err(error) = append(Path::new(&path), text)
     {
         output::note(&format!("warning: can't write the GitHub job summary: {error}."));
     }
@@ -46,11 +66,10 @@ fn append(path: &Path, text: &str) -> io::Result<()> {
 
 /// `::error title=…::…`, as a command of the runner.
 fn annotation(run: &RunResult) -> String {
-    let level = if run.validity == Validity::Invalid { "error" } else { "warning" };
     let title = format!("{}, seed {}", run.workload, run.seed);
     let message =
         format!("{}\n{}", text::escape_lines(&run.sentence), text::escape_lines(&run.again));
-    workflow::command(level, &title, &message)
+    workflow::command(level(run.validity), &title, &message)
 }
 
 /// A table of all runs, and the explanation of those that are not valid.

@@ -7,6 +7,7 @@ use super::schedule;
 use super::trial::{self, Action, Trial};
 use crate::plan::Plan;
 use crate::search::sweep::SeedResult;
+use crate::search::sweep::doubts::Doubt;
 
 /// A table with a column for each fault.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -22,20 +23,23 @@ pub struct Grid {
 /// The worst result of a planned run.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Cell {
-    /// `valid`, `invalid`, `unknown`, `not reached` or `not run`.
+    /// `valid`, `invalid`, `unknown`, `excused`, `late`, `not reached` or `not run`.
     pub state: String,
     /// The first seed with that result.
     pub seed: Option<u64>,
+    #[serde(default)]
+    trial: usize,
 }
 
-/// The tables of points, outages, overlaps and commands. Empty unless the faults are planned.
-pub fn grids(plan: &Plan, results: &[SeedResult]) -> Vec<Grid> {
+/// The tables of points, outages, overlaps and commands, without results. Empty unless the faults
+/// are planned.
+pub fn grids(plan: &Plan) -> Vec<Grid> {
     let Some(survey) = &plan.survey else { return Vec::new() };
     let mut grids = ["Point", "Outage", "Overlap", "Operator command"]
         .map(|title| Grid { title: title.to_owned(), ..Grid::default() });
     let [points, outages, overlaps, commands] = &mut grids;
     for (index, Trial { action, point, .. }) in schedule::trials(plan, survey).iter().enumerate() {
-        let cell = Cell::of(index, results);
+        let cell = Cell::of(index, &[]);
         match (action, point) {
             (Action::Outage { kind, hosts, lasts }, _) => {
                 outages.set(
@@ -56,6 +60,13 @@ pub fn grids(plan: &Plan, results: &[SeedResult]) -> Vec<Grid> {
 }
 
 impl Grid {
+    /// Gives each cell its worst result among these.
+    pub fn fill(&mut self, results: &[SeedResult]) {
+        for cell in self.rows.iter_mut().flat_map(|(_, cells)| cells).flatten() {
+            *cell = Cell::of(cell.trial, results);
+        }
+    }
+
     fn set(&mut self, row: String, column: String, cell: Cell) {
         let column = self.columns.iter().position(|it| *it == column).unwrap_or_else(|| {
             self.columns.push(column);
@@ -77,16 +88,17 @@ impl Cell {
     fn of(index: usize, results: &[SeedResult]) -> Self {
         let tried = results.iter().filter_map(|result| {
             let trial = result.service.as_ref()?.trial.as_ref().filter(|it| it.index == index)?;
-            Some(((Validity::from(result.validity), trial.is_reached), result.seed))
+            let doubt = Doubt::of(result).as_ref().map(Doubt::name);
+            Some(((Validity::from(result.validity), trial.is_reached, doubt), result.seed))
         });
         let (worst, seed) = tried.rev().max_by_key(|(rank, _)| *rank).unzip();
         let state = match worst {
             None => "not run",
-            Some((Validity::Valid, false)) => "not reached",
-            Some((Validity::Valid, true)) => "valid",
-            Some((Validity::Unknown, _)) => "unknown",
-            Some((Validity::Invalid, _)) => "invalid",
+            Some((Validity::Valid, false, _)) => "not reached",
+            Some((Validity::Valid, true, doubt)) => doubt.unwrap_or("valid"),
+            Some((Validity::Unknown, ..)) => "unknown",
+            Some((Validity::Invalid, ..)) => "invalid",
         };
-        Self { state: state.to_owned(), seed }
+        Self { state: state.to_owned(), seed, trial: index }
     }
 }

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use glomers_check::{FindingKind, Validity};
+use glomers_check::Validity;
 
 use super::coverage::{PlanSize, ServiceResult, TrialResult};
 use super::trial::{self, Action, DOWNTIME, Outage, Trial};
@@ -15,8 +15,9 @@ use crate::executor::{ExecuteError, Executor};
 use crate::plan::service::TestRule;
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, KillStorage, Plan};
-use crate::run::account::Omission;
 use crate::run::requests::Entry;
+use crate::search::controls::Choices;
+use crate::search::judge::Ruling;
 use crate::search::sweep::swarm::{Swarm, vary};
 use crate::verdict::Conclusion;
 use crate::verdict::facts::Execution;
@@ -34,6 +35,8 @@ pub(in crate::search::sweep) struct Inquiry {
     base: Plan,
     trial: Option<Trial>,
     random_variation: String,
+    /// How long an execution takes without faults.
+    duration: Duration,
     /// The steps that were considered.
     steps: BTreeSet<Step>,
     pub(in crate::search::sweep) result: ServiceResult,
@@ -86,6 +89,7 @@ impl Inquiry {
             base,
             trial: chosen.map(|it| it.1),
             random_variation,
+            duration: survey.duration,
             steps: BTreeSet::new(),
             result,
         })
@@ -108,15 +112,24 @@ impl Inquiry {
         (plan, trial.to_string())
     }
 
+    /// The choices of the next run for which the judge may excuse it. An outage has its own wait.
+    pub(in crate::search::sweep) fn choices(&self) -> Choices {
+        let is_outage = self.trial.as_ref().and_then(Trial::outage).is_some();
+        Choices {
+            wait: self.base.load.waits_for_recovery && !is_outage,
+            overlap: self.result.no_overlap.is_none().then_some(self.duration),
+        }
+    }
+
     /// Returns whether the seed needs another run instead of this one.
     pub(in crate::search::sweep) fn reconsider(
         &mut self,
+        ruling: Ruling,
         run: &Conclusion,
         executor: &Executor<'_>,
     ) -> Result<bool, ExecuteError> {
         let (plan, _) = self.plan();
-        let is_missed =
-            run.facts.account.omissions.iter().any(|it| matches!(it.1, Omission::NotTriggered(_)));
+        let is_missed = run.facts.account.has_missed_trigger();
         let lacks_fault =
             plan.nemesis.iter().any(|name| run.facts.account.hits().all(|it| it.name != *name));
         if let Some(trial) = &mut self.result.trial {
@@ -131,18 +144,10 @@ impl Inquiry {
         }
         // The overlap was not the reason.
         self.result.no_overlap.take_if(|_| self.steps.contains(&Step::Serialize));
-        let is_of_test = run.all_findings().any(|it| {
-            use FindingKind::{TestConnectionError, TestFailed, TestTimeout};
-            matches!(it.kind(), Some(TestFailed | TestConnectionError | TestTimeout))
-        });
-        if plan.concurrency > 1
-            && is_of_test
-            && self.result.no_overlap.is_none()
-            && self.steps.insert(Step::Serialize)
-        {
+        if ruling == Ruling::Overlap && self.steps.insert(Step::Serialize) {
             return Ok(self.serialize(run));
         }
-        if self.trial.is_some() && plan.concurrency > 1 {
+        if plan.concurrency > 1 && self.result.no_overlap.is_none() {
             let note = "If the test must never run beside itself, add --concurrency 1.";
             self.result.note = Some(note.to_owned());
         }

@@ -167,7 +167,7 @@ fn beginnings(Entry { shape, .. }: &Entry) -> impl Iterator<Item = &str> {
 
 /// The distinct requests and syncs between roles. Each has its occurrences before `end`, or else
 /// its first one.
-pub(super) fn points(
+pub(crate) fn points(
     hosts: &[PlannedHost],
     entries: &[Entry],
     end: Duration,

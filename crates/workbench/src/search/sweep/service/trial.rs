@@ -205,7 +205,11 @@ pub(super) fn calm(base: &Plan) -> Plan {
         nemesis_delay: Duration::ZERO,
         expectations: Vec::new(),
         settings: base.settings.clone().without(|_| true),
-        load: Load { is_planned: true, ..Load::default() },
+        load: Load {
+            is_planned: true,
+            waits_for_recovery: base.load.waits_for_recovery,
+            ..Load::default()
+        },
         survey: None,
         fail_fast: true,
         ..base.clone()

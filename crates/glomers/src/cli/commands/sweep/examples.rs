@@ -1,0 +1,55 @@
+//! The runs that a sweep stores: the shortest of each of its first groups.
+
+use std::collections::BTreeMap;
+
+use glomers_workbench::internal::Doubt;
+use glomers_workbench::search::sweep::SeedResult;
+
+use crate::execution::seeds::UnstoredRun;
+
+/// How many failures get a run directory, and how many doubts.
+pub(super) const MAX_STORED: usize = 5;
+
+/// The best examples so far, each with its rank in the report.
+#[derive(Default)]
+pub(super) struct Examples {
+    failures: BTreeMap<String, ((bool, u64, u64), UnstoredRun)>,
+    /// The only seed of a sweep is stored even without a doubt.
+    others: BTreeMap<Option<Doubt>, (u64, UnstoredRun)>,
+}
+
+impl Examples {
+    /// Whether the run of a seed shows something. Any sweep has some inconclusive ones.
+    pub(super) fn is_notable(result: &SeedResult) -> bool {
+        result.failure.is_some() || Doubt::of(result).is_some_and(|it| it != Doubt::Inconclusive)
+    }
+
+    pub(super) fn add(&mut self, result: &SeedResult, run: UnstoredRun) {
+        let Self { failures, others } = self;
+        if let Some(failure) = &result.failure {
+            let rank = (failure.is_about_success(), result.operations, result.seed);
+            keep_best(failures, failure.identity(), rank, run);
+            if failures.len() > MAX_STORED {
+                let last = failures.values().map(|(rank, _)| *rank).max();
+                failures.retain(|_, (rank, _)| Some(*rank) != last);
+            }
+        } else {
+            keep_best(others, Doubt::of(result), result.operations, run);
+            if others.len() > MAX_STORED {
+                others.pop_last();
+            }
+        }
+    }
+
+    pub(super) fn by_seed(self) -> BTreeMap<u64, UnstoredRun> {
+        let failures = self.failures.into_values().map(|(_, run)| run);
+        let runs = failures.chain(self.others.into_values().map(|(_, run)| run));
+        runs.map(|run| (run.plan.seed, run)).collect()
+    }
+}
+
+fn keep_best<K: Ord, R: Ord, T>(best: &mut BTreeMap<K, (R, T)>, key: K, rank: R, run: T) {
+    if best.get(&key).is_none_or(|(known, _)| rank < *known) {
+        best.insert(key, (rank, run));
+    }
+}

@@ -1,0 +1,162 @@
+//! Runs the seeds of a prepared sweep, and reports on them.
+
+use std::collections::BTreeSet;
+use std::ops::ControlFlow;
+use std::time::Duration;
+
+use glomers_protocol::text::escape;
+use glomers_workbench::internal::{Untested, grids};
+use glomers_workbench::run::CheckedPlan;
+use glomers_workbench::search::sweep::{self, Results, SeedResult, Swarm, Verdict};
+use glomers_workbench::verdict::Failure;
+
+use super::budget::{self, Budget};
+use super::examples::Examples;
+use super::summary::Summary;
+use super::{SweepArguments, is_interrupted, replay_commands, total};
+use crate::cli::error::CliError;
+use crate::cli::exit::ExitStatus;
+use crate::cli::settings::Settings;
+use crate::cli::terminal::output;
+use crate::cli::terminal::search::SearchProgress;
+use crate::execution::seeds;
+use crate::store::sweep_file::{Header, SweepFile};
+use crate::text::shell;
+
+/// A sweep gives up on a cluster that does not start in this many seeds. Each may take seconds.
+const MAX_FAILED_STARTS: u32 = 3;
+
+/// What all seeds of a sweep share.
+pub(super) struct Test {
+    pub(super) plan: CheckedPlan,
+    pub(super) swarm: Swarm,
+    pub(super) settings: Settings,
+    /// A challenge may be solved without any message that its partitions could drop.
+    pub(super) has_official_faults: bool,
+}
+
+/// The seeds that have run.
+pub(super) struct Swept {
+    results: Results,
+    /// How many of the results are new, and not from the file of `--out`.
+    done: u64,
+    examples: Examples,
+    is_out_of_time: bool,
+}
+
+impl SweepArguments {
+    fn open_file(&self, test: &Test) -> Result<(Option<SweepFile>, Results), CliError> {
+        let Some(path) = &self.out else { return Ok((None, Results::default())) };
+        let Settings { program, mode, argv, .. } = &test.settings;
+        // `merge` requires a result for each seed of the header.
+        let seeds =
+            self.seeds.start..if self.is_endless() { self.seeds.start } else { self.seeds.end };
+        let header = Header::new(&test.plan, test.swarm, *mode, program, &seeds, argv)?;
+        let (file, results) = SweepFile::open(path, header, program)?;
+        Ok((Some(file), results))
+    }
+
+    pub(super) fn run_seeds(&self, test: &Test, budget: Option<Budget>) -> Result<Swept, CliError> {
+        let Test { plan, swarm, settings, has_official_faults } = test;
+        let (mut file, mut results) = self.open_file(test)?;
+        let seeds = results.missing(self.seeds_of_shard()?);
+        let seed_count = budget.is_none().then(|| total(&seeds));
+        let mut progress = SearchProgress::new(&plan.workload, "seed", seed_count, self.quiet);
+        let (mut done, mut invalid, mut is_out_of_time) = (0, 0, false);
+        let (mut written, mut reported) = (Ok(()), BTreeSet::new());
+        // Counts the seeds of a cluster until one of them reaches its first operation.
+        let mut failed_starts = plan.host_kind().has_servers().then_some(0);
+        let mut see = |mut result: SeedResult| {
+            let (is_invalid, left) =
+                (result.validity == Verdict::Invalid, budget.map(Budget::left));
+            (done, invalid) = (done + 1, invalid + u64::from(is_invalid));
+            progress.show_with(done, invalid, left);
+            if is_invalid
+                && !self.quiet
+                && reported.insert(result.failure.as_ref().map(Failure::identity))
+            {
+                output::note(&format!("seed {}: {}", result.seed, escape(&result.sentence)));
+            }
+            result.untested.take_if(|it| *it == Untested::Faults && *has_official_faults);
+            results.add(&mut result);
+            written = file.as_mut().map_or(Ok(()), |file| file.add(&result));
+            failed_starts = failed_starts.filter(|_| result.operations == 0).map(|it| it + 1);
+            is_out_of_time = left == Some(Duration::ZERO);
+            let is_over = written.is_err()
+                || is_out_of_time
+                || (is_invalid && self.stop_at_first)
+                || failed_starts == Some(MAX_FAILED_STARTS);
+            if is_over { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        };
+        let (executor, seeds) = (settings.executor(self.jobs), seeds.into_iter().flatten());
+        let (mut examples, is_only_seed) = (Examples::default(), self.seed.is_some());
+        let swept = if self.out.is_none() {
+            let is_wanted = |result: &SeedResult| is_only_seed || Examples::is_notable(result);
+            seeds::sweep(
+                &executor,
+                &settings.program,
+                (plan, *swarm),
+                seeds,
+                is_wanted,
+                |result, run| {
+                    if let Some(run) = run {
+                        examples.add(&result, run);
+                    }
+                    see(result)
+                },
+            )
+        } else {
+            sweep::sweep(&executor, plan, *swarm, seeds, see)
+        };
+        drop(progress);
+        written?;
+        is_interrupted(swept)?;
+        if failed_starts == Some(MAX_FAILED_STARTS) {
+            output::note(&format!(
+                "The sweep stopped, because its first {MAX_FAILED_STARTS} seeds ran no operation. \
+                 To see the servers' logs, run `{}` with the same cluster.",
+                shell::own("test")
+            ));
+        }
+        Ok(Swept { results, done, examples, is_out_of_time })
+    }
+
+    /// Stores the examples, and prints the report.
+    pub(super) fn report(&self, test: &Test, swept: Swept) -> Result<ExitStatus, CliError> {
+        let Test { plan, settings, .. } = test;
+        let Swept { results, done, examples, is_out_of_time } = swept;
+        let (executor, missing) =
+            (settings.executor(self.jobs), results.missing(self.seeds_of_shard()?));
+        let rest = missing.first().map_or(self.seeds.end, |it| it.start)..self.seeds.end;
+        let (seeds, skipped) = match is_out_of_time || self.is_endless() {
+            // An interrupted seed keeps the sweep from being valid.
+            true => (self.seeds.start..rest.start, u64::from(executor.check().is_err())),
+            false => (self.seeds.clone(), total(&missing)),
+        };
+        let report = results.report().with_skipped(skipped);
+        let reused = report.results().len() - done as usize;
+        let mut summary = Summary::of_sweep(&plan.workload, &seeds, &report, reused);
+        if self.out.is_none() {
+            // The constant keeps the planner out of the playground's download.
+            let grids = if glomers_world::HAS_SUPERVISOR { grids(plan) } else { Vec::new() };
+            summary.store = (!grids.is_empty()).then(|| settings.store.clone());
+            summary.add_page(&report, grids, Some(&settings.argv));
+        }
+        self.format.print_prose(&summary.details)?;
+        summary.store_runs(examples.by_seed(), settings, self.format)?;
+        // These sweeps have not stored all their failures.
+        if self.out.is_some() || executor.check().is_err() {
+            self.format.print_prose(&replay_commands(&report, &settings.argv))?;
+        }
+        if is_out_of_time && !rest.is_empty() {
+            let advice = budget::continuation(&settings.argv, &rest, self.out.is_some());
+            self.format.print_prose(&advice)?;
+        }
+        if executor.check().is_err() {
+            output::note("The sweep was interrupted.");
+        }
+        summary.publish(self.format)?;
+        executor.check()?;
+        Ok(ExitStatus::of(summary.validity))
+    }
+}
