@@ -55,6 +55,8 @@ pub(crate) type Logs = Vec<(NodeId, PathBuf, u64)>;
 pub(crate) struct FileUse {
     /// Whether any of its processes has synced one.
     pub(crate) has_synced: bool,
+    /// Whether a process that was killed had read or mapped one.
+    pub(crate) has_read: bool,
     /// Those that its current process has recovered, other than its configuration. `None` if the
     /// host is down.
     pub(crate) recovered: Option<Vec<RecoveredFile>>,

@@ -336,7 +336,7 @@ impl Cluster {
     /// Keeps a node down until [`restart`](Self::restart). It loses its memory, and as much storage
     /// as the plan says. Returns false if it would have stayed down anyway.
     pub(crate) fn kill(&mut self, world: &mut World, node: usize) -> bool {
-        self.hosts[node].has_synced |= self.has_synced(world, node);
+        self.remember_file_use(world, node);
         match (self.running_host(world, node), self.hosts[node].state) {
             (Some(host), _) => world.kill(host),
             (None, State::RestartAt(_)) if self.revision >= 5 => {}

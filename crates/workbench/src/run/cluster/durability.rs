@@ -1,5 +1,7 @@
 //! Which hosts keep their state in files, and so are meant to survive a kill.
 
+use std::path::Path;
+
 use glomers_world::World;
 use glomers_world::internal::recovered_files;
 
@@ -24,6 +26,21 @@ impl Cluster {
         self.hosts[node].has_synced || self.is_durable(world, node)
     }
 
+    /// Records what a process that is about to be killed has done with its files.
+    pub(super) fn remember_file_use(&mut self, world: &World, node: usize) {
+        self.hosts[node].has_synced |= self.has_synced(world, node);
+        if let Some(process) = self.running_host(world, node).filter(|_| !self.hosts[node].has_read)
+        {
+            let files = world.files_read(process);
+            self.hosts[node].has_read = files.iter().any(|it| !self.is_configuration(node, it));
+        }
+    }
+
+    fn is_configuration(&self, node: usize, path: &Path) -> bool {
+        let kind = self.hosts[node].kind;
+        kind != Kind::Node && !kind.is_driver() && self.servers().has_initial_file(node, path)
+    }
+
     /// What each host has done with its files.
     pub(crate) fn file_uses(&self, world: &World) -> Vec<FileUse> {
         (0..self.hosts.len()).map(|node| self.file_use(world, node)).collect()
@@ -35,9 +52,10 @@ impl Cluster {
             return FileUse::default();
         }
         let mut recovered = self.running_host(world, node).map(|it| recovered_files(world, it));
-        if let Some(files) = recovered.as_mut().filter(|_| host.kind != Kind::Node) {
-            files.retain(|file| !self.servers().has_initial_file(node, &file.path));
+        if let Some(files) = &mut recovered {
+            files.retain(|file| !self.is_configuration(node, &file.path));
         }
-        FileUse { has_synced: host.has_synced || self.has_synced(world, node), recovered }
+        let has_synced = host.has_synced || self.has_synced(world, node);
+        FileUse { has_synced, has_read: host.has_read, recovered }
     }
 }

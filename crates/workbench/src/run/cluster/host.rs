@@ -80,6 +80,8 @@ pub(super) struct Host {
     pub(super) disk_state: DiskState,
     /// Whether a process that was killed had synced a file.
     pub(super) has_synced: bool,
+    /// Whether an earlier process has read or mapped a file in its directory.
+    pub(super) has_read: bool,
     /// Whether it is known to keep its state in files, which a kill leaves as they are.
     pub(super) keeps_files: bool,
     /// Grows while a fault of its disk affects a call.
@@ -107,6 +109,7 @@ impl Host {
             clock_offset_ns: 0,
             disk_state: DiskState::default(),
             has_synced: false,
+            has_read: false,
             keeps_files: false,
             disk_hits: 0,
         }

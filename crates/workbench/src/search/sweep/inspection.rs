@@ -139,10 +139,13 @@ impl Storage {
         let recovered = used.recovered.iter().flatten();
         let state = recovered.filter(|file| file.age.is_none_or(|age| age + START < uptime));
         let paths: Vec<&Path> = state.map(|file| file.path.as_path()).collect();
-        // Writes through a mapping leave no time, and a node that dies at its restart may have
-        // failed to read its state. A sync decides those cases.
-        let may_have_read = used.recovered.as_ref().is_none_or(|files| !files.is_empty());
-        if !paths.is_empty() || used.has_synced && may_have_read {
+        let is_durable = match &used.recovered {
+            // Writes through a mapping leave no time, so after a sync, any file counts.
+            Some(files) => !paths.is_empty() || used.has_synced && !files.is_empty(),
+            // It has died at its restart, perhaps while it read its state.
+            None => used.has_synced || used.has_read,
+        };
+        if is_durable {
             *self.durable_roles.entry(role.to_owned()).or_default() |= used.has_synced;
         }
         self.files.extend(paths.into_iter().map(Path::to_owned));
@@ -200,8 +203,15 @@ mod tests {
             ("the same without syncs", false, None, None),
         ] {
             let mut storage = Storage::default();
-            storage.add("db", &FileUse { has_synced, recovered }, Duration::from_secs(3));
+            storage.add(
+                "db",
+                &FileUse { has_synced, has_read: false, recovered },
+                Duration::from_secs(3),
+            );
             assert_eq!(storage.durable_roles.get("db").copied(), expected, "{case}");
         }
+        let mut storage = Storage::default();
+        storage.add("db", &FileUse { has_read: true, ..FileUse::default() }, Duration::ZERO);
+        assert_eq!(storage.durable_roles.get("db"), Some(&false), "a reader that can't restart");
     }
 }
