@@ -296,12 +296,24 @@ pub(crate) fn milliseconds(count: u64) -> Time {
 /// 3.
 pub(crate) fn role_command(role: &str) -> String {
     let program = std::env::current_exe().expect("the test program has a path");
-    format!("exec '{}' --exact {role} --ignored --nocapture 3>&1 >/dev/null", program.display())
+    let arguments = format!("--exact {role} --ignored --nocapture {CHILD_MARK}");
+    format!("exec '{}' {arguments} 3>&1 >/dev/null", program.display())
+}
+
+/// An argument that the test harness takes for the name of a test.
+const CHILD_MARK: &str = "as-child-process";
+
+/// Whether [`role_command`] has started this process, and not `cargo test -- --ignored`.
+pub(crate) fn is_child_process() -> bool {
+    std::env::args().any(|argument| argument == CHILD_MARK)
 }
 
 #[test]
 #[ignore = "not a test: other tests run it as a child process"]
 fn child_process_server() {
+    if !is_child_process() {
+        return;
+    }
     let stdout = std::fs::OpenOptions::new()
         .write(true)
         .open("/dev/fd/3")

@@ -58,6 +58,9 @@ fn print(node: &str, number: usize) {
 #[ignore = "not a test: other tests run it as a child process"]
 #[expect(clippy::disallowed_methods, reason = "it sleeps in virtual time")]
 fn child_process_server() {
+    if !crate::cluster::is_child_process() {
+        return;
+    }
     let listener = TcpListener::bind("127.0.0.1:0").expect("there is a free port");
     let port = listener.local_addr().expect("it is bound").port();
     fs::write("port.new", port.to_string())
@@ -76,6 +79,9 @@ fn child_process_server() {
 #[ignore = "not a test: other tests run it as a child process"]
 #[expect(clippy::disallowed_methods, reason = "it sleeps in virtual time")]
 fn child_process_client() {
+    if !crate::cluster::is_child_process() {
+        return;
+    }
     thread::sleep(Duration::from_secs(1));
     let port = fs::read_to_string("port")
         .expect("the server has begun")

@@ -205,6 +205,9 @@ fn a_world_that_is_killed_takes_the_whole_family_with_it() {
 #[test]
 #[ignore = "not a test: other tests run it as a child process"]
 fn child_process_host() {
+    if !crate::cluster::is_child_process() {
+        return;
+    }
     let (cluster, pids) = start_family();
     forward_and_wait(cluster, &pids);
 }

@@ -59,6 +59,9 @@ fn simultaneous_starts_are_at_the_first_instant_of_2026() {
 #[ignore = "not a test: other tests run it as a child process"]
 #[expect(clippy::disallowed_methods, reason = "it reports its clocks")]
 fn child_process_clock() {
+    if !crate::cluster::is_child_process() {
+        return;
+    }
     let unix_time = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH);
     eprintln!("{} {:?}", unix_time.expect("it is after 1970").as_millis(), Instant::now());
 }
