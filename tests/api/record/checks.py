@@ -1,5 +1,6 @@
 """Turns each public item into checks: Rust items that compile only while the item is compatible."""
 
+import re
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
@@ -160,6 +161,15 @@ def signature_of(syntax: Syntax, signature: Json, names: list[str]) -> str:
     return f"({arguments}) -> {result}" if result else f"({arguments})"
 
 
+def any_closure(type_: Json) -> str | None:
+    """An argument for an `impl Fn`, whose type the compiler can't infer for `any()`."""
+    for bound in type_.get("impl_trait", []):
+        arguments = bound.get("trait_bound", {}).get("trait", {}).get("args") or {}
+        if signature := arguments.get("parenthesized"):
+            return f"|{', '.join('_' for _ in signature['inputs'])}| any()"
+    return None
+
+
 def call(syntax: Syntax, generics: Generics, path: str, function: Json) -> str:
     """A function with the recorded signature that calls the function."""
     names = [f"a{index}" for index in range(len(function["sig"]["inputs"]))]
@@ -175,6 +185,10 @@ def call(syntax: Syntax, generics: Generics, path: str, function: Json) -> str:
         inputs = {
             name: syntax.inferred(each) for name, (_, each) in zip(names, function["sig"]["inputs"])
         }
+        for name, (_, each) in zip(names, function["sig"]["inputs"]):
+            if inputs[name] == "_" and (closure := any_closure(each)):
+                body = re.sub(rf"\b{name}\b", closure, body)
+                del inputs[name]
         declared = ", ".join(f"{name}: {each}" for name, each in inputs.items() if each != "_")
         others = "".join(f"let {name} = any(); " for name, each in inputs.items() if each == "_")
         result = syntax.inferred(function["sig"]["output"] or {"tuple": []})

@@ -5,7 +5,7 @@ const _: () = {
 { fn f() -> world::MachineModel { world::MachineModel::Container } }
 { fn f(a0: &mut world::World) { let _: _ = <world::World>::take_stall(a0); } }
 { fn f(a0: &mut world::World) { let a1 = any(); let _: () = <world::World>::set_stalling(a0, a1); } }
-{ fn f(a0: &mut world::World) { let a1 = any(); let _: () = <world::World>::watch_payloads(a0, a1); } }
+{ fn f(a0: &mut world::World) { let _: () = <world::World>::watch_payloads(a0, |_| any()); } }
 { fn f(a0: &mut world::World, a1: bool) -> Vec<world::HostIndex> { <world::World>::add_services_with(a0, a1) } }
 { fn f(a0: &mut world::World, a1: world::HostIndex) { let a2 = any(); let _: () = <world::World>::end_stall(a0, a1, a2); } }
 { fn f(a0: &mut world::World, a1: world::HostIndex) { let a2 = any(); let _: () = <world::World>::search_stalls(a0, a1, a2); } }
