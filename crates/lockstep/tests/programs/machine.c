@@ -105,9 +105,7 @@ static void objects(void) {
   char *text = shmat(memory, NULL, 0);
   if (fork() == 0) {
     sleep(1);
-    // An exit would detach them late if another process is reading this one's files in /proc.
-    shmdt(strcpy(shmat(shmget(0x610e5, 0, 0), NULL, 0), "shared"));
-    shmdt(text);
+    strcpy(shmat(shmget(0x610e5, 0, 0), NULL, 0), "shared");
     semop(semget(0x610e5, 0, 0), &(struct sembuf){0, 1, 0}, 1);
     exit(shm_open("/glomers-machine-test", O_RDWR, 0) < 0);
   }

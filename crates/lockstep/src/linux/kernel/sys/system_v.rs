@@ -28,12 +28,16 @@ pub(crate) struct OwnedObject {
 }
 
 impl OwnedObject {
-    pub(crate) fn new(kind: ObjectKind, id: i32, creator: Option<u32>) -> OwnedObject {
+    /// `size` matters only for a segment.
+    pub(crate) fn new(kind: ObjectKind, id: i32, size: u64, creator: Option<u32>) -> OwnedObject {
         let mut object = OwnedObject { kind, id, creator, address: None };
         if kind == ObjectKind::Memory {
             // SAFETY: the kernel chooses an unused address, and nothing reads the memory there.
             let address = unsafe { libc::shmat(id, ptr::null(), libc::SHM_RDONLY) };
             if address.addr() != usize::MAX {
+                // Otherwise the program would count one more attachment while another run forks.
+                // SAFETY: the range is the segment's, and no child uses it.
+                unsafe { libc::madvise(address, size as usize, libc::MADV_DONTFORK) };
                 object.address = Some(address);
                 object.remove();
             }
@@ -105,5 +109,28 @@ impl Drop for QueueName {
     fn drop(&mut self) {
         // SAFETY: the name is a valid C string.
         unsafe { libc::syscall(libc::SYS_mq_unlink, self.0.as_ptr()) };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::process::CommandExt;
+    use std::process::Command;
+
+    use super::*;
+
+    #[test]
+    fn a_child_of_the_supervisor_inherits_no_segment() {
+        const SIZE: usize = 100_000;
+        // SAFETY: the call takes only numbers.
+        let id = unsafe { libc::shmget(libc::IPC_PRIVATE, SIZE, 0o600) };
+        let segment = OwnedObject::new(ObjectKind::Memory, id, SIZE as u64, None);
+        let address = segment.address.expect("it is attached").addr();
+        // SAFETY: nothing refers to the segment's memory.
+        let has_segment = move || unsafe { libc::shmdt(ptr::without_provenance(address)) } == 0;
+        let check = move || if has_segment() { Err(Errno::EEXIST.into()) } else { Ok(()) };
+        // SAFETY: `check` only makes a system call.
+        let status = unsafe { Command::new("true").pre_exec(check).status() };
+        assert!(status.expect("the child has no segment").success());
     }
 }

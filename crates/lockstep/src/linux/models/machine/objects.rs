@@ -63,7 +63,7 @@ impl Objects {
         kernel_id: i32,
         creator: Option<u32>,
     ) -> i64 {
-        let owned = Some(OwnedObject::new(kind, kernel_id, creator));
+        let owned = Some(OwnedObject::new(kind, kernel_id, size, creator));
         self.all.push(Object { kind, key, size, kernel_id, owned });
         self.all.len() as i64
     }
