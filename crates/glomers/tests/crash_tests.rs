@@ -89,8 +89,33 @@ fn a_node_may_exit_after_a_failed_write() {
 fn a_slow_recovery_fails_only_if_the_options_limit_it() {
     let Some(sandbox) = project() else { return };
     describe(&sandbox, "recovers-slowly", "", CLIENT);
-    sweep(&sandbox, &format!("{LIGHT} --seed 2"))
+    sweep(&sandbox, &format!("{LIGHT} --strategy crashes --seed 1"))
         .expect_code(0)
         .expect_said(&["only when given 90 s"]);
-    assert_ne!(sweep(&sandbox, &format!("{LIGHT} --seed 2 --recovery-time 10")).code, Some(0));
+    assert_ne!(
+        sweep(&sandbox, &format!("{LIGHT} --strategy crashes --seed 1 --recovery-time 10")).code,
+        Some(0)
+    );
+}
+
+#[test]
+fn a_resumed_sweep_takes_its_probe_from_the_file() {
+    let Some(sandbox) = project() else { return };
+    describe(&sandbox, "", "", CLIENT);
+    let resume = |end: u64| sweep(&sandbox, &format!("{LIGHT} --out results --seeds 0..{end}"));
+    resume(1).expect_code(0).expect_said(&["such as `journal`"]);
+    let results = std::fs::read_to_string(sandbox.path().join("results")).expect("it is written");
+    sandbox
+        .write("results", results.replace(r#""state_file":"journal""#, r#""state_file":"kept""#));
+    resume(2).expect_code(0).expect_said(&["such as `kept`", "Reused 1 of 2"]);
+}
+
+#[test]
+fn the_kills_of_a_plain_sweep_have_the_chosen_effect_on_files() {
+    let Some(sandbox) = project() else { return };
+    describe(&sandbox, "never-syncs", "", CLIENT);
+    let crashes = format!("{LIGHT} --strategy crashes --seeds 0..2");
+    sweep(&sandbox, &crashes).expect_code(0);
+    sweep(&sandbox, &format!("{crashes} --nemesis-kill-storage torn")).expect_code(1);
+    assert!(sandbox.read("run.json").contains(r#""nemesis_kill_storage": "torn""#));
 }

@@ -29,6 +29,7 @@ mod projects;
 mod protocol_page;
 mod released;
 mod run_page;
+mod strategies;
 mod support;
 mod sweeps;
 mod system_folders;

@@ -48,7 +48,9 @@ fn a_lost_reply_is_found_shrunk_and_kept() {
 #[ignore = "takes long"]
 fn a_service_must_recover_from_an_outage_that_its_test_does_not_survive() {
     let Some(sandbox) = shop("never-recovers", "") else { return };
-    sweep(&sandbox, "").expect_code(1).expect_said(&["try later", "store down for 70 s"]);
+    sweep(&sandbox, "--strategy outages")
+        .expect_code(1)
+        .expect_said(&["try later", "store down for 70 s"]);
 }
 
 #[test]
@@ -65,7 +67,13 @@ fn a_finding_that_needs_a_power_failure_names_the_key_that_prevents_it() {
 #[ignore = "takes long"]
 fn the_test_runs_beside_itself() {
     let Some(sandbox) = shop("tickets", "") else { return };
-    sweep(&sandbox, "").expect_code(1).expect_said(&["issued twice", "concurrent executions"]);
+    for options in ["--strategy overlap", "--strategy overlap --concurrency 3"] {
+        sweep(&sandbox, options)
+            .expect_code(1)
+            .expect_said(&["issued twice", "concurrent executions"]);
+    }
+    let ended = sweep(&sandbox, "--strategy overlap --concurrency 1");
+    ended.expect_code(254).expect_noted(&["`overlap` does not apply: --concurrency is 1"]);
 }
 
 #[test]
@@ -127,7 +135,7 @@ fn shards_and_json_have_the_same_coverage() {
     let results: Value = ended.expect_code(0).stdout.parse().expect("it is JSON");
     let runs = &results["coverage"]["planned-runs"];
     let [tried, left, known] = ["tried", "left", "known"].map(|key| runs[key].as_u64().unwrap());
-    assert_eq!((tried, tried + left), (6, known), "{results}");
+    assert_eq!((tried, tried + left), (5, known), "{results}");
     let cells = |store: &str| {
         let page = std::fs::read_to_string(sandbox.path().join(store).join("sweep.html"));
         let page = page.expect("it is written");
@@ -139,6 +147,10 @@ fn shards_and_json_have_the_same_coverage() {
     }
     let merged = sandbox.glomers("merge 1 2 --store merged").stdout;
     assert_eq!(cells("merged"), cells("store"));
+    let json: Value =
+        sandbox.glomers("merge 1 2 --format json").stdout.parse().expect("it is JSON");
+    assert_eq!(json["strategies"], results["strategies"]);
+    assert_eq!(json["strategies"][0]["name"], "points");
     assert!(
         merged.contains("planned runs") && merged.lines().all(|line| ended.stderr.contains(line)),
         "{merged}"

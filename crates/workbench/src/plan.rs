@@ -220,6 +220,9 @@ pub struct Load {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "is_default")]
     pub only_command: Option<usize>,
+    /// Whether only the [`Plan::durable_roles`] count as durable, and not every node that syncs.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) has_probed_roles: bool,
 }
 
 #[doc(hidden)]

@@ -124,7 +124,7 @@ impl Regression {
     ) -> Result<(RegressionResult, Option<Failure>), ExecuteError> {
         let choices = self.replay.origin().as_ref().map(Choices::of).unwrap_or_default();
         let run = |plan: &CheckedPlan| executor.run(Job::new(plan).with_history());
-        let Settled { ruling, plan, run: finished } =
+        let Settled { ruling, plan, run: finished, .. } =
             choices.settle(self.replay.checked(), run, |run| &run.conclusion)?;
         let (is_turned_away, run) = (is_turned_away(&finished), finished.conclusion);
         let result = |validity, sentence| {

@@ -2,6 +2,7 @@
 //!
 //! - [`sweep`]: one test under many seeds;
 //! - `judge`: whether the failure of a seed counts; `controls`: the runs that it asks for;
+//! - `points`: where a fault can be aimed in a service; `trial`: a run with one such fault;
 //! - [`exhaustive`]: one run in every possible delivery order;
 //! - [`shrink`]: the smallest run that fails like a given one;
 //! - `shorter`: shorter versions of a test, in which to find its failure again;
@@ -13,8 +14,10 @@ pub mod exhaustive;
 pub(crate) mod experiment;
 pub mod inevitable;
 pub(crate) mod judge;
+pub(crate) mod points;
 pub(crate) mod shorter;
 pub mod shrink;
 pub mod sweep;
+mod trial;
 
 pub use self::experiment::run_experiment;

@@ -45,9 +45,12 @@ pub use crate::released::searches::{carry_out, carry_out_in_order, virtual_world
 use crate::run::cluster::Hosting;
 use crate::run::replay::Replay;
 use crate::run::{CheckedPlan, PlanError, registry};
+use crate::search::controls::Choices;
 use crate::search::inevitable::Inevitability;
 use crate::search::shrink::{self, Shrinker, Shrunk};
-use crate::search::sweep::{self, Report, Results, Swarm};
+use crate::search::sweep::campaign::Campaign;
+use crate::search::sweep::limits::Limits;
+use crate::search::sweep::{Report, Results, Swarm};
 use crate::{regressions, workloads};
 
 /// A test that has not run yet. Its defaults are those of `glomers test`, with seed 0.
@@ -57,6 +60,8 @@ pub struct Simulation {
     plan: Plan,
     settings: Vec<(String, String)>,
     mode: Mode,
+    /// Whether the test has set the recovery time.
+    fixes_recovery: bool,
 }
 
 /// The seeds for a test with many runs. The environment variable `GLOMERS_FIRST_SEED` sets the
@@ -168,7 +173,11 @@ impl Simulation {
         let failure = outcome.failure?;
         let nodes = in_process(start);
         let executor = Executor::new(&nodes, self.mode);
-        let first = or_panic(shrink::try_plan(outcome.replay.plan().clone(), &executor));
+        let first = or_panic(shrink::try_plan(
+            outcome.replay.plan().clone(),
+            Choices::default(),
+            &executor,
+        ));
         let shrinker = Shrinker::new(first, &outcome.replay, &failure, shrink::DEFAULT_MAX_RUNS)
             .unwrap_or_else(|error| panic!("seed {}: {error}", outcome.seed));
         Some(or_panic(shrinker.run(&executor, &mut |_| {})).0)
@@ -214,7 +223,8 @@ impl Simulation {
 
     /// Runs the test once for each seed, on all CPUs. Each seed chooses its own nodes, clients,
     /// faults, latencies and rates, within the bounds that this simulation sets; see
-    /// [`sweep::vary`]. The report groups the failures.
+    /// [`vary`](crate::search::sweep::vary). The report groups the failures. Without a
+    /// [recovery time](Self::recovery_time), a seed whose results are only late is valid.
     ///
     /// # Panics
     /// If the test is misconfigured, as with [`Simulation::run`].
@@ -227,10 +237,15 @@ impl Simulation {
         let (plan, nodes, mut results) =
             (self.checked_plan(), in_process(start), Results::default());
         let executor = Executor::parallel(&nodes, self.mode, None);
-        or_panic(sweep::sweep(&executor, &plan, Swarm::ALL, seeds, |mut result| {
-            results.add(&mut result);
-            ControlFlow::Continue(())
-        }));
+        let limits = Limits { fixes_recovery: self.fixes_recovery, ..Limits::only(Swarm::ALL) };
+        or_panic(Campaign::unprobed(plan.into_plan(), limits).run(
+            &executor,
+            seeds,
+            |mut result| {
+                results.add(&mut result);
+                ControlFlow::Continue(())
+            },
+        ));
         results.report()
     }
 

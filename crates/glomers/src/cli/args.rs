@@ -11,6 +11,7 @@
 
 mod config;
 pub(super) mod ignored;
+pub(super) mod limits;
 pub(super) mod plan;
 pub(super) mod program;
 pub(super) mod run_limits;

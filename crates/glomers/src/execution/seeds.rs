@@ -7,10 +7,11 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 use glomers_workbench::executor::{ExecuteError, Executor, Job, Nodes};
+use glomers_workbench::internal::Campaign;
 use glomers_workbench::plan::Plan;
 use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::{CheckedPlan, Event, RunError};
-use glomers_workbench::search::sweep::{Seed, SeedResult, Swarm};
+use glomers_workbench::search::sweep::{Seed, SeedResult};
 use glomers_workbench::verdict::Conclusion;
 use glomers_world::Journal;
 
@@ -22,18 +23,18 @@ use crate::store::run_directory::log::Log;
 use crate::store::run_directory::manifest::NodeProgram;
 use crate::store::run_directory::{StoreError, files, timeline};
 
-/// Like [`glomers_workbench::search::sweep::sweep`], but `see` also gets the run of each seed whose
-/// result `is_wanted`. `executor` must host `program`.
+/// Like [`Campaign::run`], but `see` also gets the run of each seed whose result `is_wanted`.
+/// `executor` must host `program`.
 pub(crate) fn sweep(
     executor: &Executor<'_>,
     program: &NodeProgram,
-    (plan, swarm): (&Plan, Swarm),
+    campaign: &Campaign,
     seeds: impl IntoIterator<Item = u64>,
     is_wanted: impl Fn(&SeedResult) -> bool + Sync,
     mut see: impl FnMut(SeedResult, Option<UnstoredRun>) -> ControlFlow<()>,
 ) -> Result<(), ExecuteError> {
     let run = |seed, executor: &Executor<'_>| {
-        let (result, run) = Seed::new(plan, swarm, seed)?.settle(
+        let (result, run) = campaign.seed(seed)?.settle(
             executor,
             |seed| record(seed, program, executor),
             |run| &run.concluded.conclusion,

@@ -4,7 +4,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use glomers_workbench::internal::Grid;
+use glomers_workbench::internal::{Effects, Grid};
 use serde::{Deserialize, Serialize};
 
 use super::run_directory::{reading, start_of};
@@ -39,6 +39,8 @@ pub(crate) struct Sweep {
     pub(crate) state: Option<String>,
     #[serde(default)]
     pub(crate) grids: Vec<Grid>,
+    #[serde(default)]
+    pub(crate) effects: Effects,
 }
 
 /// The seeds of a sweep that failed in the same way.

@@ -13,9 +13,9 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use glomers_check::Mode;
-use glomers_workbench::internal::{Grid, grids};
+use glomers_workbench::internal::{Campaign, Grid, Limits, Roster, Subject};
 use glomers_workbench::plan::Plan;
-use glomers_workbench::search::sweep::{GENERATION, Results, SeedResult, Swarm};
+use glomers_workbench::search::sweep::{GENERATION, Results, SeedResult};
 use glomers_world::internal::used_files;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -27,6 +27,8 @@ use crate::platform::system::{self, Locked};
 
 /// The format that is read and written. The earliest files have no format number.
 const FORMAT: u32 = 1;
+/// The key of a test that has the result of its probe.
+const SUBJECT: &str = "subject";
 
 /// Describes the sweep that the following results belong to.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -40,11 +42,14 @@ pub(crate) struct Header {
     /// The command line, word by word.
     pub(crate) argv: Vec<String>,
     /// What is known in advance to determine the result of a seed: the version of Glomers, the
-    /// node's program, the plan.
+    /// node's program, the plan, the probe.
     test: Value,
     /// The planned runs, for the page of a merged sweep.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) grids: Vec<Grid>,
+    /// The strategies, for the table of a merged sweep.
+    #[serde(default)]
+    pub(crate) roster: Roster,
 }
 
 /// The line of one seed.
@@ -60,39 +65,62 @@ fn first_format() -> u32 {
     1
 }
 
-impl Header {
+/// What determines the runs of a sweep, as far as that is known before its probe.
+pub(crate) struct TestIdentity(Value);
+
+impl TestIdentity {
     /// # Errors
     /// When the node's program can't be read.
     pub(crate) fn new(
         plan: &Plan,
-        swarm: Swarm,
+        limits: &Limits,
         mode: Mode,
         program: &NodeProgram,
-        seeds: &Range<u64>,
-        argv: &[String],
     ) -> Result<Self, SweepFileError> {
         let content = std::fs::read(&program.program)
             .map_err(|error| SweepFileError::new(&program.program, error))?;
-        let test = json!({
+        Ok(Self(json!({
             "version": env!("CARGO_PKG_VERSION"),
             "generation": GENERATION,
             "program_sha256": sha256(&content),
             "arguments": program.arguments,
             "compat": mode == Mode::Compat,
-            "drawn": swarm,
+            "drawn": limits.swarm,
             // A cluster file counts as the program. Its path may differ between machines.
             "plan": Plan { seed: 0, cluster: None, ..plan.clone() },
-        });
-        let test_hash = sha256(test.to_string().as_bytes());
-        let grids = if glomers_world::HAS_SUPERVISOR { grids(plan) } else { Vec::new() };
-        Ok(Self {
+            "search": limits,
+        })))
+    }
+
+    /// The probe of this test, if a file has it. That needs a result, whose inputs show later
+    /// whether the program's other files have changed.
+    pub(crate) fn probe_in(&self, path: &Path) -> Option<Subject> {
+        let mut lines = BufReader::new(path.is_file().then(|| File::open(path))?.ok()?).lines();
+        let Header { mut test, .. } = serde_json::from_str(&lines.next()?.ok()?).ok()?;
+        serde_json::from_str::<SeedResult>(&lines.next()?.ok()?).ok()?;
+        let subject = test.as_object_mut()?.remove(SUBJECT)?;
+        serde_json::from_value(subject).ok().filter(|_| test == self.0)
+    }
+}
+
+impl Header {
+    pub(crate) fn new(
+        identity: &TestIdentity,
+        campaign: &Campaign,
+        seeds: &Range<u64>,
+        argv: &[String],
+    ) -> Self {
+        let mut test = identity.0.clone();
+        test[SUBJECT] = json!(campaign.subject());
+        Self {
             format: FORMAT,
-            test_hash,
+            test_hash: sha256(test.to_string().as_bytes()),
             seeds: seeds.clone(),
             argv: argv.to_vec(),
             test,
-            grids,
-        })
+            grids: campaign.grids(),
+            roster: campaign.roster(),
+        }
     }
 
     pub(crate) fn workload(&self) -> &str {

@@ -12,6 +12,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use glomers_check::txn::{Anomaly, Model};
+use glomers_workbench::internal::{STRATEGIES, Strategy};
 use pages::Page;
 
 use crate::support::has_virtual_time;
@@ -101,6 +102,24 @@ fn every_listing_is_as_in_its_file() {
 #[test]
 fn every_task_is_as_the_program_prints_it() {
     tasks::check(&root().join("docs/src/challenges.md"));
+}
+
+#[test]
+fn every_listing_of_the_strategies_is_as_in_their_table() {
+    const HEAD: &str = "| strategy | weight | what it does | what it needs |\n|---|---|---|---|\n";
+    let path = root().join("docs/src/sweeps.md");
+    let page = fs::read_to_string(&path).expect("the page is there");
+    let (before, rest) = page.split_once(HEAD).expect("the page has the table");
+    let (shown, after) = rest.split_once("\n\n").expect("the table ends");
+    let row = |Strategy { name, weight, does, needs, .. }: &_| {
+        format!("| `{name}` | {weight} | {does} | {needs} |")
+    };
+    let rows = Vec::from_iter(STRATEGIES.iter().map(row)).join("\n");
+    if std::env::var_os("GLOMERS_UPDATE_DOCS").is_some() {
+        fs::write(path, format!("{before}{HEAD}{rows}\n\n{after}")).expect("writable");
+    } else {
+        assert_eq!(shown, rows, "run this test with GLOMERS_UPDATE_DOCS=1 to rewrite it");
+    }
 }
 
 /// The names that reports print are on the page about them.

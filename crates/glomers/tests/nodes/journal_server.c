@@ -97,7 +97,7 @@ static int add(int number) {
         if (has("leaves-holes") && lseek(journal, 0, SEEK_END) == (off_t)strlen(set)) {
             if (ftruncate(journal, strlen(set) + 1) != 0) exit(1);
         } else if (has("turns-read-only")) {
-            is_read_only = 1;
+            is_read_only = 1, *record = 0;
         } else {
             exit(1);
         }

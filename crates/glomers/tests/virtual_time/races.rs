@@ -44,7 +44,7 @@ fn shards_stall_the_same_seeds_as_one_sweep() {
     let sandbox = Sandbox::new();
     build(&sandbox, "", "-O2");
     let sweep = |options: &str| sandbox.glomers(format!("{SWEEP} --seeds 1..7 {options}"));
-    sweep("--out all").expect_code(0).expect_said(&["2 seeds looked for races"]);
+    sweep("--out all").expect_code(0).expect_said(&["3  stall "]);
     sweep("--out first --shard 1/2").expect_code(0);
     sweep("--out second --shard 2/2").expect_code(0);
     let hashes = |file: &str| -> Vec<String> {
@@ -63,7 +63,7 @@ fn a_node_with_one_thread_gets_no_seed_with_stalls() {
     }
     let sandbox = Sandbox::new();
     let line = format!("sweep -w echo --seeds 0..4 --out all --bin {}", program("echo"));
-    sandbox.glomers(line).expect_code(0).expect_said(&["No faults were injected"]);
+    sandbox.glomers(line).expect_code(0).expect_said(&["on one thread"]);
     let results = std::fs::read_to_string(sandbox.path().join("all")).unwrap();
     assert!(!results.contains("stalls of threads"), "{results}");
 }

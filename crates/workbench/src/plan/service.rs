@@ -14,8 +14,6 @@ pub struct Survey {
     pub(crate) points: Vec<Point>,
     /// Why executions never overlap, if that is so.
     pub(crate) no_overlap: Option<String>,
-    /// Whether the options leave open what a kill does to unsynced data.
-    pub(crate) may_cut_power: bool,
 }
 
 /// One kind of request or sync, at which a fault can be aimed.

@@ -13,7 +13,8 @@ use crate::plan::{KillStorage, Plan};
 use crate::run::nemeses;
 use crate::run::replay::{Replay, Search};
 use crate::search::shorter::{later_seeds, shortened};
-use crate::search::sweep::{Swarm, vary};
+use crate::search::sweep::campaign::Campaign;
+use crate::search::sweep::limits::{Limits, Swarm};
 use crate::verdict::Failure;
 
 /// A measurement ends after this many hits, which give the rate within a factor of two.
@@ -167,7 +168,8 @@ fn derived_tests(replay: &Replay, count: u64) -> impl Iterator<Item = Plan> {
         ..replay.plan().clone()
     };
     let swarm = Swarm { nodes: false, latency: false, ..Swarm::ALL };
-    (0..count).map(move |seed| vary(&test, swarm, seed).0)
+    let campaign = Campaign::unprobed(test, Limits::only(swarm));
+    (0..count).map(move |seed| campaign.plan(seed).0)
 }
 
 fn seeds_needed(hits: u64, tried: u64) -> u64 {

@@ -7,7 +7,7 @@ use crate::plan::service::{Point, PointKind};
 use crate::run::CheckedPlan;
 use crate::run::nemeses::script::{self, Start, Trigger, TriggerEvent};
 use crate::run::requests::Entry;
-use crate::search::sweep::service::survey::points;
+use crate::search::points::points;
 
 /// A planned run with its fault at each point between the same hosts, among these requests.
 pub(super) fn at_each_point(plan: &CheckedPlan, requests: &[Entry]) -> Vec<Plan> {

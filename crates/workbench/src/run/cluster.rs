@@ -34,7 +34,7 @@ use self::membership::Changes;
 use self::startup::Startups;
 use super::account::{Logs, Restart};
 use super::servers::{Servers, require_own_directory};
-use crate::plan::{KillStorage, Kind, Plan};
+use crate::plan::{Kind, Plan};
 use crate::text::{QUOTE_CHARS, excerpt};
 use crate::workloads::SetUp;
 use crate::workloads::clients::{
@@ -126,8 +126,7 @@ impl Cluster {
     pub(crate) fn new(plan: &Plan, hosting: Hosting, set_up: Option<SetUp>) -> Self {
         let seed = plan.seed;
         let hosts = plan.hosts().into_iter().map(|it| Host {
-            keeps_files: plan.durable_roles.contains_key(&it.role)
-                && plan.nemesis_kill_storage == KillStorage::Kept,
+            is_durable: durability::known(plan, &it.role),
             ..Host::new(it, seed, Membership::Member)
         });
         Self {
@@ -336,7 +335,7 @@ impl Cluster {
     /// Keeps a node down until [`restart`](Self::restart). It loses its memory, and as much storage
     /// as the plan says. Returns false if it would have stayed down anyway.
     pub(crate) fn kill(&mut self, world: &mut World, node: usize) -> bool {
-        self.remember_file_use(world, node);
+        self.remember_process(world, node);
         match (self.running_host(world, node), self.hosts[node].state) {
             (Some(host), _) => world.kill(host),
             (None, State::RestartAt(_)) if self.revision >= 5 => {}

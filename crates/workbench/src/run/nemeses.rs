@@ -118,6 +118,11 @@ pub const ADVERSARY: &str = adversary::DEFINITION.name;
 
 pub(crate) const STALL: &str = stall::DEFINITION.name;
 
+pub(crate) const KILL: &str = kill::DEFINITION.name;
+
+/// A failed write and a failed sync.
+pub(crate) const DISK_ERRORS: [&str; 2] = [syncs::WRITE_FAILURE.name, syncs::FAILURE.name];
+
 pub(crate) const OPERATOR: &str = operator::DEFINITION.name;
 
 /// Every fault that a plan can name: the adversary, and the random faults.

@@ -60,8 +60,6 @@ pub struct Runner<'a> {
     order: Option<DeliveryOrder>,
     /// When the first operation could start.
     origin: Time,
-    /// The number of switches between threads until then.
-    startup_switches: u64,
     /// When to reseed the network, and with which seed, if that is still pending.
     reseeding: Option<(Time, u64)>,
     /// The index of the next operation.
@@ -148,7 +146,6 @@ impl<'a> Runner<'a> {
             cancel: None,
             stop_at: None,
             origin: Time::ZERO,
-            startup_switches: 0,
             reseeding: None,
             next_index: 0,
             record: Vec::new(),
@@ -207,10 +204,7 @@ impl<'a> Runner<'a> {
             omissions: mem::take(&mut self.nemesis.omissions),
             stalls_threads: nemeses::stalling(&self.plan) == Stalling::Anywhere,
             stall_restriction: self.cluster.stall_restriction(&self.world),
-            thread_switches: self
-                .cluster
-                .thread_switches(&self.world)
-                .saturating_sub(self.startup_switches),
+            thread_switches: self.cluster.thread_switches(&self.world),
             restarts: mem::take(&mut self.cluster.restarts),
             commands: self.cluster.command_tallies(&self.world),
             file_uses: self.cluster.file_uses(&self.world),

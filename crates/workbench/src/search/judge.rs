@@ -1,40 +1,47 @@
-//! Decides whether the failure of a seed counts.
+//! Decides whether the result of a seed counts.
 //!
-//! A search chooses how long it waits for the nodes, and whether a test runs beside itself. Either
-//! choice can fail a correct system. The first run is the evidence, and a control run excuses it
-//! only by demonstrating that the choice is to blame.
+//! A search chooses how long it waits for the nodes, how long an outage lasts, and whether a test
+//! runs beside itself. Each choice can fail a correct system. The first run is the evidence, and a
+//! control run excuses it only by demonstrating that the choice is to blame.
 
 use glomers_check::{Finding, FindingKind, Validity};
 
 use crate::plan::Plan;
-use crate::verdict::Conclusion;
+use crate::plan::service::TestRule;
+use crate::run::nemeses::KILL;
+use crate::verdict::facts::Execution;
+use crate::verdict::{Conclusion, Sufficiency};
+use crate::workloads::test_program::ALLOWED_FAILURES;
 
 /// The first run with one change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Control {
     /// The executions of the test overlap as before, but there are no faults.
     WithoutFaults,
+    /// The outage continues, to see whether the test gives up during it.
+    LongerOutage,
     /// The operations and faults are the same, and the nodes then get more time.
     LongerWait,
+    /// All hosts restart after the outage. That cures a service which is stuck, but does not remove
+    /// what an unfinished test has left behind.
+    Restart,
+    /// Kills keep unsynced data. This explains a failure, and never excuses it.
+    WithPower,
 }
 
-/// What the judge knows about a run.
+/// How a seed must change, because its run has not tested what it should.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Evidence {
-    validity: Validity,
-    has_faults: bool,
-    /// What more time might bring, if that is all that the run lacks.
-    lack: Option<Lack>,
-    /// Whether concurrent executions of the test have failed, and no server has.
-    fails_in_overlap: bool,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Lack {
-    /// The nodes did not answer after the faults.
-    Answers,
-    /// They answered, but some acknowledged work did not show yet.
-    Results,
+pub(crate) enum Change {
+    /// The fault never fired, so it is aimed at a request of this seed.
+    Aim,
+    /// The test fails beside itself without faults, so it runs alone.
+    Serialize,
+    /// The test fails by itself while this outage lasts, which is no bug.
+    AllowGivingUp,
+    /// A restart cures the failure, so it is not due to the test's leftovers.
+    BlameService,
+    /// The test's leftovers may be the cause, so the outage begins after the test.
+    SpareTest,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,32 +56,112 @@ pub(crate) enum Ruling {
     Stands,
     /// The first run ended too soon, so the longer one has the verdict.
     Waited,
-    /// The test fails beside itself without faults, so the run says nothing about them.
-    Overlap,
+    /// The seed runs again, and is judged anew.
+    Again(Change),
 }
 
-/// Rules on the first run of a seed, or asks for another of the `allowed` controls.
-pub(crate) fn judge(
+/// The choices of the search that are still open to question.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Suspects<'a> {
+    pub(crate) wait: bool,
+    pub(crate) overlap: bool,
+    pub(crate) power: bool,
+    /// Whether it has planned the fault, and whether that is an outage.
+    pub(crate) aim: bool,
+    pub(crate) outage: bool,
+    /// No change is ordered twice.
+    pub(crate) changes: &'a [Change],
+}
+
+/// What the judge knows about a run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Evidence {
+    pub(super) validity: Validity,
+    has_faults: bool,
+    has_kills: bool,
+    has_missed_trigger: bool,
+    /// What more time might bring, if that is all that the run lacks.
+    lack: Option<Lack>,
+    /// Whether concurrent executions of the test have failed, and no server has.
+    fails_in_overlap: bool,
+    /// Whether an execution that met the last fault failed after its end, or by itself before.
+    fails_after_outage: bool,
+    fails_in_outage: bool,
+    /// Whether it is unknown after an execution that a fault has interrupted.
+    may_have_leftovers: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Lack {
+    /// The nodes did not answer after the faults.
+    Answers,
+    /// They answered, but some acknowledged work did not show yet.
+    Results,
+}
+
+/// Rules on the first run of a seed, or asks for another control.
+pub(crate) fn judge(first: Evidence, controls: &[(Control, Evidence)], open: Suspects<'_>) -> Next {
+    let result = |control| controls.iter().find(|it| it.0 == control).map(|it| it.1).ok_or(control);
+    rule(first, result, open).map_or_else(Next::Run, Next::Done)
+}
+
+/// Fails with the first control whose `result` is missing.
+fn rule(
     first: Evidence,
-    controls: &[(Control, Evidence)],
-    allowed: &[Control],
-) -> Next {
-    let result = |control| controls.iter().find(|it| it.0 == control).map(|it| it.1);
-    if first.fails_in_overlap && allowed.contains(&Control::WithoutFaults) {
-        let calm = if first.has_faults { result(Control::WithoutFaults) } else { Some(first) };
-        match calm {
-            None => return Next::Run(Control::WithoutFaults),
-            Some(calm) if calm.fails_in_overlap => return Next::Done(Ruling::Overlap),
-            Some(_) => {}
+    result: impl Fn(Control) -> Result<Evidence, Control>,
+    open: Suspects<'_>,
+) -> Result<Ruling, Control> {
+    use Change::{Aim, AllowGivingUp, BlameService, Serialize, SpareTest};
+    let is_new = |change| !open.changes.contains(&change);
+    if first.validity == Validity::Valid {
+        let is_missed = first.has_missed_trigger && open.aim && is_new(Aim);
+        return Ok(if is_missed { Ruling::Again(Aim) } else { Ruling::Stands });
+    }
+    if first.fails_in_overlap
+        && open.overlap
+        && is_new(Serialize)
+        && (!first.has_faults || result(Control::WithoutFaults)?.fails_in_overlap)
+    {
+        return Ok(Ruling::Again(Serialize));
+    }
+    if first.fails_after_outage
+        && open.outage
+        && is_new(AllowGivingUp)
+        && result(Control::LongerOutage)?.fails_in_outage
+    {
+        return Ok(Ruling::Again(AllowGivingUp));
+    }
+    let (mut ruling, mut decisive) = (Ruling::Stands, first);
+    if let Some(lack) = first.lack.filter(|_| open.wait) {
+        let longer = result(Control::LongerWait)?;
+        if lack == Lack::Answers || longer.validity == Validity::Valid {
+            (ruling, decisive) = (Ruling::Waited, longer);
         }
     }
-    let lack = first.lack.filter(|_| allowed.contains(&Control::LongerWait));
-    Next::Done(match (lack, result(Control::LongerWait)) {
-        (None, _) => Ruling::Stands,
-        (Some(_), None) => return Next::Run(Control::LongerWait),
-        (Some(Lack::Results), Some(longer)) if longer.validity != Validity::Valid => Ruling::Stands,
-        (Some(_), Some(_)) => Ruling::Waited,
-    })
+    if decisive.may_have_leftovers && open.outage && is_new(BlameService) && is_new(SpareTest) {
+        let is_cured = result(Control::Restart)?.validity == Validity::Valid;
+        return Ok(Ruling::Again(if is_cured { BlameService } else { SpareTest }));
+    }
+    if decisive.validity != Validity::Valid && decisive.has_kills && open.power {
+        result(Control::WithPower)?;
+    }
+    Ok(ruling)
+}
+
+/// The conditions that a search has chosen for a run.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Conditions {
+    /// Whether it has chosen the load. Otherwise a valid run may be as short as the user likes.
+    pub(crate) is_varied: bool,
+    /// Whether some messages are so slow that final reads fail on correct nodes too.
+    pub(crate) has_stragglers: bool,
+}
+
+/// Whether the conditions left too little to check, so that the run is neither valid nor invalid.
+pub(crate) fn is_inconclusive(run: &Conclusion, conditions: Conditions) -> bool {
+    let is_as_requested = !conditions.is_varied && run.validity == Validity::Valid;
+    run.sufficiency != Sufficiency::Sufficient && !is_as_requested
+        || conditions.has_stragglers && run.lacks_final_reads()
 }
 
 impl Evidence {
@@ -90,10 +177,31 @@ impl Evidence {
             && kinds.iter().any(is_of_run)
             && (run.failure.is_none()
                 || kinds.iter().all(|it| is_of_run(it) || *it == CheckFailed));
-        let has_faults = run.facts.account.hits().next().is_some();
-        let lack = Lack::of(plan, run, &kinds).filter(|lack| has_faults || *lack == Lack::Results);
-        Self { validity: run.validity, has_faults, lack, fails_in_overlap }
+        let (account, is_unknown) = (&run.facts.account, run.validity == Validity::Unknown);
+        let has_faults = account.hits().next().is_some();
+        let healed = account.faults.last().map(|fault| fault.end);
+        let gives_up = |it: &Execution| {
+            !it.is_ok && Some(it.end) <= healed && it.end < it.start + plan.test_options().timeout
+        };
+        Self {
+            validity: run.validity,
+            has_faults,
+            has_kills: account.hits().any(|fault| fault.name == KILL),
+            has_missed_trigger: account.has_missed_trigger(),
+            lack: Lack::of(plan, run, &kinds).filter(|lack| has_faults || *lack == Lack::Results),
+            fails_in_overlap,
+            fails_after_outage: disturbed(run).is_some_and(|it| Some(it.end) > healed),
+            fails_in_outage: run.facts.executions.iter().any(gives_up),
+            may_have_leftovers: is_unknown
+                && run.results.get("workload").is_some_and(|it| it.get(ALLOWED_FAILURES).is_some()),
+        }
     }
+}
+
+/// The first failed execution that began before the end of the last fault.
+pub(super) fn disturbed(run: &Conclusion) -> Option<&Execution> {
+    let healed = run.facts.account.faults.last()?.end;
+    run.facts.executions.iter().find(|it| !it.is_ok && it.start <= healed)
 }
 
 impl Lack {
@@ -112,6 +220,13 @@ impl Lack {
         }
         // Until the end of the wait, a longer run would be the same.
         let has_waited = account.ended >= account.ready + plan.time_limit + plan.recovery;
+        // After an outage, the final execution fails for as long as the service backs off.
+        let is_backing_off = plan.test_rules.contains(&TestRule::Outage)
+            && (run.failure.is_none()
+                || kinds.iter().all(|it| may_be_late(it) || *it == FindingKind::TestFailed));
+        if has_waited && is_backing_off {
+            return Some(Self::Answers);
+        }
         (has_waited && !kinds.is_empty() && kinds.iter().all(may_be_late)).then_some(Self::Results)
     }
 }
@@ -128,65 +243,4 @@ fn may_be_late(kind: &FindingKind) -> bool {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::Control::{LongerWait, WithoutFaults};
-    use super::Ruling::{Overlap, Stands, Waited};
-    use super::*;
-
-    const BOTH: &[Control] = &[WithoutFaults, LongerWait];
-    const VALID: Evidence = Evidence {
-        validity: Validity::Valid,
-        has_faults: true,
-        lack: None,
-        fails_in_overlap: false,
-    };
-    const UNKNOWN: Evidence = Evidence { validity: Validity::Unknown, ..VALID };
-    const WRONG: Evidence = Evidence { validity: Validity::Invalid, ..VALID };
-    const MISSING: Evidence = Evidence { lack: Some(Lack::Results), ..WRONG };
-    const SILENT: Evidence = Evidence { lack: Some(Lack::Answers), ..WRONG };
-    const CLASH: Evidence = Evidence { fails_in_overlap: true, ..WRONG };
-    const CALM_CLASH: Evidence = Evidence { has_faults: false, ..CLASH };
-    const SLOW_CLASH: Evidence = Evidence { fails_in_overlap: true, ..MISSING };
-    const ALL: [Evidence; 8] =
-        [VALID, UNKNOWN, WRONG, MISSING, SILENT, CLASH, CALM_CLASH, SLOW_CLASH];
-
-    /// Asserts that the judge asks for exactly these controls, in this order, and then rules so.
-    #[track_caller]
-    fn check(first: Evidence, controls: &[(Control, Evidence)], ruling: Ruling) {
-        for (done, (control, _)) in controls.iter().enumerate() {
-            assert_eq!(judge(first, &controls[..done], BOTH), Next::Run(*control));
-        }
-        assert_eq!(judge(first, controls, BOTH), Next::Done(ruling));
-    }
-
-    #[test]
-    fn a_control_excuses_a_failure_only_by_demonstrating_the_excuse() {
-        check(VALID, &[], Stands);
-        check(UNKNOWN, &[], Stands);
-        check(WRONG, &[], Stands);
-
-        check(MISSING, &[(LongerWait, VALID)], Waited);
-        check(MISSING, &[(LongerWait, MISSING)], Stands);
-        check(MISSING, &[(LongerWait, UNKNOWN)], Stands);
-        check(SILENT, &[(LongerWait, VALID)], Waited);
-        check(SILENT, &[(LongerWait, WRONG)], Waited);
-
-        check(CALM_CLASH, &[], Overlap);
-        check(CLASH, &[(WithoutFaults, CALM_CLASH)], Overlap);
-        check(CLASH, &[(WithoutFaults, VALID)], Stands);
-        check(CLASH, &[(WithoutFaults, UNKNOWN)], Stands);
-        check(SLOW_CLASH, &[(WithoutFaults, VALID), (LongerWait, VALID)], Waited);
-    }
-
-    #[test]
-    fn no_control_changes_a_wrong_answer_or_overrules_the_options() {
-        for (calm, longer) in ALL.into_iter().flat_map(|calm| ALL.map(|longer| (calm, longer))) {
-            let controls = [(WithoutFaults, calm), (LongerWait, longer)];
-            assert_eq!(judge(WRONG, &controls, BOTH), Next::Done(Stands));
-            assert_eq!(judge(CLASH, &controls, BOTH) == Next::Done(Stands), !calm.fails_in_overlap);
-            for first in ALL {
-                assert_eq!(judge(first, &controls, &[]), Next::Done(Stands));
-            }
-        }
-    }
-}
+mod tests;

@@ -29,13 +29,15 @@ mod tried;
 use std::fmt;
 use std::ops::ControlFlow;
 
+use glomers_check::Validity;
 use glomers_world::LinkDelay;
 
 use self::passes::{PASSES, Pass, Position};
 use self::scenario::Scenario;
 use self::trials::{Trials, Tried};
 pub use self::tried::TriedRun;
-use crate::executor::{ExecuteError, Executor, Job};
+use super::controls::Choices;
+use crate::executor::{ExecuteError, Executor, Finished, Job};
 use crate::plan::Plan;
 use crate::run::CheckedPlan;
 use crate::run::replay::Replay;
@@ -216,7 +218,9 @@ impl Shrinker {
         executor: &Executor<'_>,
         progress: &mut dyn FnMut(Progress),
     ) -> Result<(Shrunk, TriedRun), ExecuteError> {
-        self.run_with(progress, &mut |plans, see| executor.for_each(plans, try_plan, see))
+        let choices = self.replay.origin().as_ref().map(Choices::of).unwrap_or_default();
+        let run = |plan, executor: &Executor<'_>| try_plan(plan, choices, executor);
+        self.run_with(progress, &mut |plans, see| executor.for_each(plans, run, see))
     }
 
     pub(crate) fn run_with(
@@ -303,11 +307,21 @@ impl Shrinker {
     }
 }
 
-/// Runs one plan of a shrink.
-pub(crate) fn try_plan(plan: Plan, executor: &Executor<'_>) -> Result<TriedRun, ExecuteError> {
+/// Runs one plan of a shrink. It has no failure if the judge excuses it, so that a lost value does
+/// not shrink to a late one.
+pub(crate) fn try_plan(
+    plan: Plan,
+    choices: Choices<'_>,
+    executor: &Executor<'_>,
+) -> Result<TriedRun, ExecuteError> {
     let plan = CheckedPlan::new(plan)?;
-    let run = executor.run(Job::new(&plan).with_history())?;
-    Ok(TriedRun::new(&plan, run.conclusion, &run.history))
+    let Finished { conclusion, history } = executor.run(Job::new(&plan).with_history())?;
+    let is_excused = conclusion.failure.is_some() && {
+        let control = |plan: &CheckedPlan| Ok(executor.run(Job::new(plan))?.conclusion);
+        let longer = choices.review(&plan, &conclusion, control, |run| run)?.longer;
+        longer.is_some_and(|(_, run)| run.validity == Validity::Valid)
+    };
+    Ok(if is_excused { TriedRun::default() } else { TriedRun::new(&plan, conclusion, &history) })
 }
 
 #[cfg(test)]

@@ -1,58 +1,58 @@
 //! Runs one test under many seeds, and reports which failures occurred, how often, and how much new
 //! behavior the last seeds still showed.
 //!
-//! - `swarm`: the variations of a plan. Each seed chooses the size of the cluster, the faults and
-//!   their strength, the latency and the rate, within the bounds of the plan. Groce, Zhang, Eide,
-//!   Chen and Regehr, "Swarm Testing" (2012): a test that omits features finds bugs that a test
-//!   with all of them hides.
-//! - `aim`: the seeds that use the adversary, and the default faults;
-//! - `races`: the seeds that stall threads; `service`: the planned seeds of a test program;
-//! - `operator`: the seeds that run operator commands; `crashes`: those that test the nodes' files;
-//! - `inspection`: which of those suit the nodes;
+//! A seed gets its plan in `campaign`, runs in `seed`, and gets its verdict from `search::judge`.
+//!
+//! - `limits`: what the user has decided; `probe`: what the system has; `promise`: what it must
+//!   survive; `setup`: these together;
+//! - `strategies`: the table of the ways to look for bugs; `turn` and `swarm`: their shared steps;
 //! - `behavior`: what a run did, as a set of features, and an estimate of what is still unseen;
 //! - `goals`: the nodes' assertions that must hold in at least one run;
 //! - `doubts`: the seeds that are unknown, or valid only with an excuse;
-//! - `report`: the failures in groups, and the verdict.
+//! - `report`: the failures in groups, and the verdict; `effects`: what each strategy did;
+//! - `coverage` and `grid`: the planned runs that were tried;
+//! - `released`: sweeps of a plan without a probe.
 
-mod aim;
 mod behavior;
-mod crashes;
+pub(crate) mod campaign;
+pub(crate) mod coverage;
 pub(crate) mod doubts;
+pub(crate) mod effects;
 mod goals;
-pub(crate) mod inspection;
-mod operator;
-mod races;
+pub(crate) mod grid;
+pub(crate) mod limits;
+pub(crate) mod probe;
+mod promise;
+mod released;
 pub(crate) mod report;
-pub(crate) mod service;
+mod seed;
+mod setup;
+pub(crate) mod strategies;
 mod swarm;
+mod turn;
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::{ControlFlow, Range};
+use std::ops::Range;
 
 use glomers_check::{RemarkKind, Validity};
-use glomers_world::{HAS_SUPERVISOR, LatencyDistribution};
 use serde::{Deserialize, Serialize};
 
-pub use self::aim::with_default_faults;
 use self::behavior::Features;
 pub use self::behavior::{Behavior, Coverage};
+use self::coverage::ServiceResult;
 pub use self::goals::Goals;
+pub use self::limits::Swarm;
+pub use self::released::{sweep, vary, with_default_faults};
 pub use self::report::{Group, Report};
-use self::service::coverage::ServiceResult;
-use self::service::inquiry::Inquiry;
-pub use self::swarm::{Swarm, vary};
-use super::controls::{Choices, Settled};
-use super::judge::Ruling;
-use crate::executor::{ExecuteError, Executor, Job};
-use crate::plan::Plan;
+pub use self::seed::Seed;
+use super::judge::{Conditions, is_inconclusive};
 use crate::run::account::CommandTally;
 use crate::run::nemeses::STALL;
-use crate::run::{CheckedPlan, PlanError};
 use crate::text::count;
-use crate::verdict::effects::{self, Untested};
+use crate::verdict::effects::{Untested, omissions};
 use crate::verdict::facts::Policy;
-use crate::verdict::{Conclusion, Failure, Sufficiency};
+use crate::verdict::{Conclusion, Failure};
 use crate::workloads::test_program::ALLOWED_FAILURES;
 
 /// Increases whenever the same options and seed give a different run or verdict than in an earlier
@@ -66,6 +66,12 @@ pub struct SeedResult {
     pub seed: u64,
     /// The variation of the plan that the seed chose; empty if nothing is varied.
     pub variation: String,
+    /// The strategy that planned the seed; empty in the results of earlier versions.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub strategy: String,
+    /// How often each kind of fault took effect.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub effects: BTreeMap<String, u64>,
     /// Whether the run is valid.
     pub validity: Verdict,
     /// How it failed, if it is invalid.
@@ -115,7 +121,7 @@ pub struct SeedResult {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub allowed_failures: Vec<String>,
-    /// What would decide the run of a test program, if it has no verdict.
+    /// What would decide the run, or rule out a choice that its failure may need.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hint: Option<String>,
@@ -172,9 +178,12 @@ impl From<Verdict> for Validity {
 impl SeedResult {
     /// The result of a run with this seed.
     pub fn new(seed: u64, variation: String, conclusion: &Conclusion, behavior: Behavior) -> Self {
-        // Without a variation, the user chose the length of the run.
-        let is_as_requested = variation.is_empty() && conclusion.validity == Validity::Valid;
-        let is_inconclusive = conclusion.sufficiency != Sufficiency::Sufficient && !is_as_requested;
+        let conditions = Conditions { is_varied: !variation.is_empty(), has_stragglers: false };
+        Self { variation, behaviour: behavior, ..Self::of(seed, conclusion, conditions) }
+    }
+
+    pub(crate) fn of(seed: u64, conclusion: &Conclusion, conditions: Conditions) -> Self {
+        let is_inconclusive = is_inconclusive(conclusion, conditions);
         let sentence = match conclusion.headline {
             None if is_inconclusive => {
                 format!("Only {} succeeded.", count(conclusion.counts.ok, "operation"))
@@ -208,7 +217,9 @@ impl SeedResult {
                 .collect(),
             hint: hint.map(|hint| hint.sentence.clone()),
             seed,
-            variation,
+            variation: String::new(),
+            strategy: String::new(),
+            effects: BTreeMap::new(),
             validity: if is_inconclusive { Verdict::Unknown } else { conclusion.validity.into() },
             failure: conclusion.failure.clone().filter(|_| !is_inconclusive),
             tested_too_little: is_inconclusive,
@@ -220,12 +231,12 @@ impl SeedResult {
                 .map(|_| conclusion.counts.ok),
             virtual_ms: conclusion.ended_at.as_ns() / 1_000_000,
             trace_hash: conclusion.trace_hash,
-            behaviour: behavior,
+            behaviour: Behavior::default(),
             goals: Goals::of(&conclusion.properties),
             untested: Untested::of(account),
             stalls: account.stalls_threads.then(|| account.stalls()),
             stall_restriction: account.stall_restriction.clone(),
-            omission: effects::omissions(account).next().map(|warning| warning.sentence),
+            omission: omissions(account).next().map(|warning| warning.sentence),
         }
     }
 }
@@ -237,110 +248,6 @@ fn first_faults(script: &str) -> Vec<String> {
     let mut faults: Vec<String> = lines.by_ref().take(MAX_FAULTS).map(str::to_owned).collect();
     faults.extend(lines.next().map(|_| format!("# and {} more", 1 + lines.count())));
     faults
-}
-
-/// Runs each seed's [variation](vary) of a plan, and passes the results to `see` in the order of
-/// the seeds, until it breaks.
-///
-/// # Errors
-/// As [`Executor::for_each`].
-pub fn sweep(
-    executor: &Executor<'_>,
-    plan: &Plan,
-    swarm: Swarm,
-    seeds: impl IntoIterator<Item = u64>,
-    see: impl FnMut(SeedResult) -> ControlFlow<()>,
-) -> Result<(), ExecuteError> {
-    let run = |seed, executor: &Executor<'_>| {
-        let once = |seed: &Seed| seed.run(Job::new(seed.plan()), executor);
-        Ok(Seed::new(plan, swarm, seed)?.settle(executor, once, |conclusion| conclusion)?.0)
-    };
-    executor.for_each(seeds, run, see)
-}
-
-/// One seed of a [`sweep`], for callers that record its run.
-#[doc(hidden)]
-#[derive(Debug)]
-pub struct Seed {
-    plan: CheckedPlan,
-    variation: String,
-    swarm: Swarm,
-    inquiry: Option<Inquiry>,
-}
-
-impl Seed {
-    /// The seed's [variation](vary) of a plan.
-    ///
-    /// # Errors
-    /// If the plan is invalid.
-    pub fn new(plan: &Plan, swarm: Swarm, seed: u64) -> Result<Self, PlanError> {
-        let inquiry = HAS_SUPERVISOR.then(|| Inquiry::new(plan, swarm, seed)).flatten();
-        let (plan, variation) =
-            inquiry.as_ref().map_or_else(|| vary(plan, swarm, seed), Inquiry::plan);
-        Ok(Self { plan: CheckedPlan::new(plan)?, variation, swarm, inquiry })
-    }
-
-    /// Calls `run` until a run decides the seed, and returns that one. Most seeds need only one.
-    ///
-    /// # Errors
-    /// As [`Executor::run`].
-    pub fn settle<T>(
-        mut self,
-        executor: &Executor<'_>,
-        run: impl Fn(&Self) -> Result<(SeedResult, T), ExecuteError>,
-        conclusion: fn(&T) -> &Conclusion,
-    ) -> Result<(SeedResult, T), ExecuteError> {
-        loop {
-            let choices = self.inquiry.as_ref().map_or(Choices::of(&self.plan), Inquiry::choices);
-            let run_plan = |plan: &CheckedPlan| {
-                let (plan, variation) = (plan.clone(), self.variation.clone());
-                run(&Self { plan, variation, swarm: self.swarm, inquiry: None })
-            };
-            let Settled { ruling, run: (mut result, record), .. } =
-                choices.settle(&self.plan, run_plan, |(_, record)| conclusion(record))?;
-            result.recovered_slowly = ruling == Ruling::Waited && result.validity == Verdict::Valid;
-            // The constant keeps the planner out of the playground's download.
-            let Some(inquiry) = self.inquiry.as_mut().filter(|_| HAS_SUPERVISOR) else {
-                return Ok((result, record));
-            };
-            if !inquiry.reconsider(ruling, conclusion(&record), executor)? {
-                // The coverage says what was left out.
-                let service = Some(inquiry.result.clone());
-                return Ok((
-                    SeedResult { service, omission: None, succeeded_under_faults: None, ..result },
-                    record,
-                ));
-            }
-            let (plan, variation) = inquiry.plan();
-            (self.plan, self.variation) = (CheckedPlan::new(plan)?, variation);
-        }
-    }
-
-    /// The varied plan.
-    pub fn plan(&self) -> &CheckedPlan {
-        &self.plan
-    }
-
-    /// Runs a job of the varied plan.
-    ///
-    /// # Errors
-    /// As [`Executor::run`].
-    pub fn run(
-        &self,
-        mut job: Job<'_>,
-        executor: &Executor<'_>,
-    ) -> Result<(SeedResult, Conclusion), ExecuteError> {
-        let Self { plan, variation, swarm, .. } = self;
-        let behavior = Behavior::watch(job.world());
-        let conclusion = executor.run(job)?.conclusion;
-        let mut result =
-            SeedResult::new(plan.seed, variation.clone(), &conclusion, behavior.take());
-        // A long tail, which the sweep chose itself, makes final reads fail on correct nodes too.
-        result.tested_too_little |= swarm.latency
-            && plan.latency.distribution == LatencyDistribution::LongTail
-            && conclusion.lacks_final_reads();
-        Ok((result, conclusion))
-    }
 }
 
 /// Results of one sweep, from any number of machines and in any order.

@@ -18,7 +18,7 @@ impl Simulation {
     }
 
     fn of_plan(plan: Plan) -> Self {
-        Self { plan, settings: Vec::new(), mode: Mode::Strict }
+        Self { plan, settings: Vec::new(), mode: Mode::Strict, fixes_recovery: false }
     }
 
     /// A test with a workload of your own; see [`workloads`].
@@ -148,7 +148,7 @@ impl Simulation {
 
     /// How long the nodes may recover from faults before the final operations, in virtual time.
     pub fn recovery_time(mut self, recovery: Duration) -> Self {
-        self.plan.recovery = recovery;
+        (self.plan.recovery, self.fixes_recovery) = (recovery, true);
         self
     }
 

@@ -166,5 +166,8 @@ fn the_runs_of_a_sweep_change_only_with_its_generation() {
         .time_limit(Duration::from_secs(1));
     let report = simulation.swarm(0..4, |node| Copier::router(node, false));
     let hash = report.results().iter().fold(0, |hash, run| hash ^ run.trace_hash);
-    insta::assert_snapshot!(format!("generation {}: {hash:016x}", sweep::GENERATION));
+    insta::assert_snapshot!(format!(
+        "generation {}: {hash:016x}",
+        crate::search::sweep::GENERATION
+    ));
 }

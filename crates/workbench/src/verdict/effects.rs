@@ -22,6 +22,8 @@ pub enum Untested {
     Servers,
     /// The plan has faults, but none affected anything.
     Faults,
+    /// Other faults took effect, but not that of the seed's strategy.
+    Strategy,
 }
 
 impl Untested {
@@ -40,6 +42,7 @@ impl fmt::Display for Untested {
                 "The test never reached a server. Check that it does not skip itself, and that it \
                  connects to the hosts by name."
             }
+            Self::Strategy => "The fault of this seed's strategy never took effect.",
             Self::Faults => {
                 "No fault affected a message, a connection, a sync or a process. Choose other \
                  faults with --nemesis, or none."

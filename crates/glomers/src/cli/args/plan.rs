@@ -22,8 +22,8 @@ use self::registered::RegisteredArguments;
 use super::ignored::obeys;
 use super::run_limits::RunLimitArguments;
 use super::sources::Sources;
-use super::values;
 use super::workload::WorkloadArguments;
+use super::{limits, values};
 use crate::cli::error::CliError;
 use crate::course::challenges;
 use crate::platform::system::HAS_PROCESSES;
@@ -193,7 +193,7 @@ pub(crate) fn official(
         .map_err(|error| CliError::Arguments(error.to_string()))?;
     plan.time_limit = time_limit.unwrap_or(plan.time_limit);
     plan.expect = targets.iter().map(|target| target.parse().expect("it is a target")).collect();
-    plan.check(plan.registered.apply(plan.unchecked(seed)?)?)
+    plan.check(plan.registered.apply(plan.unchecked(seed)?)?, false)
 }
 
 impl PlanArguments {
@@ -216,7 +216,8 @@ impl PlanArguments {
             fit_time_limit(&mut plan);
         }
         let registered = self.registered.without_unused(&plan, sources)?;
-        if plan.nemesis.is_empty() {
+        let adds_faults = limits::adds_faults(sources);
+        if plan.nemesis.is_empty() && !adds_faults {
             sources.warn_unused(&["nemesis-interval", "nemesis-delay"], "without --nemesis");
         }
         if plan.nemesis == [nemeses::ADVERSARY] {
@@ -237,7 +238,7 @@ impl PlanArguments {
         if self.node_count.is_some() {
             sources.warn_unused(&["node", "nodes", "nodes-file"], "with --node-count");
         }
-        self.check(registered.apply(plan)?)
+        self.check(registered.apply(plan)?, adds_faults)
     }
 
     /// The plan without the options of its workload and faults.
@@ -273,8 +274,10 @@ impl PlanArguments {
         })
     }
 
-    fn check(&self, plan: Plan) -> Result<CheckedPlan, CliError> {
-        let may_kill = plan.nemesis_script.is_some()
+    fn check(&self, plan: Plan, adds_faults: bool) -> Result<CheckedPlan, CliError> {
+        // Added kills may hit all nodes, and no program survives the loss of every disk.
+        let may_kill = adds_faults && plan.nemesis_kill_storage != KillStorage::Lost
+            || plan.nemesis_script.is_some()
             || plan.nemesis.iter().any(|fault| fault == "kill" || fault == nemeses::ADVERSARY);
         if plan.nemesis_kill_storage != KillStorage::Kept && !may_kill {
             let text =

@@ -75,7 +75,9 @@ impl MergeArguments {
         let seeds = report.results().iter().map(|it| it.seed..it.seed.saturating_add(1));
         let seeds = seeds.chain(missing).reduce(|a, b| a.start.min(b.start)..a.end.max(b.end));
         let workload = header.as_ref().map_or("", Header::workload);
-        let mut summary = Summary::of_sweep(workload, &seeds.unwrap_or_default(), &report, 0);
+        let roster = header.as_ref().map(|it| it.roster.clone()).unwrap_or_default();
+        let mut summary =
+            Summary::of_sweep(workload, &seeds.unwrap_or_default(), &report, roster, 0);
         let argv = current.map(|header| header.argv.as_slice());
         summary.details.extend(argv.map(|argv| replay_commands(&report, argv)));
         summary.add_page(&report, header.iter().flat_map(|it| it.grids.clone()).collect(), argv);

@@ -8,7 +8,7 @@ pub(super) mod summary;
 
 use std::collections::BTreeSet;
 use std::num::NonZero;
-use std::ops::{ControlFlow, Range};
+use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -16,17 +16,15 @@ use clap::Args;
 use glomers_check::Mode;
 use glomers_protocol::text::{escape, escape_lines};
 use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::internal::{Additions, OpenChoices, default_seeds, inspect, survey};
+use glomers_workbench::internal::{Campaign, Limits, ProbeError, STRATEGIES, Subject, probe};
 use glomers_workbench::plan::{KillStorage, Plan};
-use glomers_workbench::run::CheckedPlan;
-use glomers_workbench::search::sweep::{self, Report, Swarm};
-use glomers_workbench::verdict::Conclusion;
+use glomers_workbench::search::sweep::Report;
 use glomers_world::internal::used_files;
 
 use self::budget::{Budget, NO_END};
 use self::examples::MAX_STORED;
 use self::run::Test;
-use crate::cli::args::{Sources, values};
+use crate::cli::args::{Sources, limits, values};
 use crate::cli::baseline;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
@@ -35,7 +33,11 @@ use crate::cli::terminal::bar::Bar;
 use crate::cli::terminal::output;
 use crate::cli::terminal::verdict::Format;
 use crate::execution::shard::ShardArgument;
+use crate::store::sweep_file::TestIdentity;
 use crate::text::shell;
+
+/// The most seeds that a sweep runs by default, to cover its planned faults.
+const MAX_DEFAULT_SEEDS: u64 = 200;
 
 /// The options of `glomers sweep`.
 #[derive(Debug, Args)]
@@ -52,6 +54,16 @@ pub(crate) struct SweepArguments {
     /// Run seeds until this much real time has passed, such as 10m, and give a verdict on those.
     #[arg(long, value_name = "TIME", value_parser = values::positive_seconds)]
     budget: Option<Duration>,
+
+    /// Give all seeds to these strategies, separated by commas. By default, the seeds are shared
+    /// among all that apply.
+    #[arg(
+        long,
+        value_name = "NAMES",
+        value_delimiter = ',',
+        value_parser = values::Name::new(STRATEGIES.iter().map(|strategy| strategy.name))
+    )]
+    strategy: Vec<String>,
 
     /// Run only this seed, with the options and faults that it has in any sweep, and store its run.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(..u64::MAX))]
@@ -117,7 +129,7 @@ impl SweepArguments {
                     so it can't be used with --cluster or --simulate-tcp.";
                 return Err(CliError::Arguments(problem.to_owned()));
             }
-            let unused = ["fixed", "jobs", "stop-at-first", "shard", "budget"];
+            let unused = ["fixed", "jobs", "stop-at-first", "shard", "budget", "strategy"];
             sources.warn_unused(&unused, "with --exhaustive");
             return exhaustive::run(&plan, &settings, arrivals, self.format, self.quiet);
         }
@@ -125,44 +137,39 @@ impl SweepArguments {
         if self.out.is_some() {
             sources.warn_unused(&["store"], "with --out, since no run is stored");
         }
-        let swarm = if self.fixed { Swarm::NONE } else { open_choices(&|name| sources.has(name)) };
-        let is_bare = !sources.has("nemesis") && !sources.has_challenge() && !plan.has_faults();
-        let faulty = sweep::with_default_faults(&plan).filter(|_| is_bare && swarm.faults);
-        let chosen_storage =
-            sources.has("nemesis-kill-storage").then_some(plan.nemesis_kill_storage);
-        let mut plan = faulty.unwrap_or_else(|| plan.into_plan());
-        plan.nemesis_kill_storage = chosen_storage.unwrap_or(plan.nemesis_kill_storage);
-        let additions = self.allow_additions(&mut plan, is_bare, swarm, sources);
-        let bar = Bar::new("sweep", None, "looking for the threads and files of the nodes");
-        let state_files = match inspect(&mut plan, additions, &settings.executor(NonZero::new(1))) {
-            // The report says that no seed has run. A file must not get the wrong plan.
-            Err(ExecuteError::Canceled) if self.out.is_none() => BTreeSet::new(),
-            inspected => inspected?,
-        };
-        drop(bar);
-        // The header of a file of results has the plan, so it lists only what matters.
-        plan.load.adds_faults &= plan.load.runs_commands || !plan.durable_roles.is_empty();
-        plan.load.adds_power_failures &= plan.load.adds_faults;
-        let plan = CheckedPlan::new(plan)?;
         warn_about_unchecked_recovery(&plan, settings.mode);
         // A wrong shard is refused before any run.
         self.seeds_of_shard()?;
-        let plan = match baseline::run(plan, &settings, sources, self.format)? {
-            ControlFlow::Continue((plan, Some(baseline))) if glomers_world::HAS_SUPERVISOR => {
-                self.plan_faults(plan.into_plan(), &baseline, &settings, sources)?
-            }
-            ControlFlow::Continue((plan, _)) => plan,
-            ControlFlow::Break(status) => return Ok(status),
+        let mut limits = limits::of(sources, self.fixed, !plan.nemesis.is_empty());
+        limits.strategies = BTreeSet::from_iter(self.strategy.clone()).into_iter().collect();
+        let describe = |_| TestIdentity::new(&plan, &limits, settings.mode, &settings.program);
+        let identity = self.out.as_ref().map(describe).transpose()?;
+        let known = self.out.as_ref().zip(identity.as_ref());
+        let subject = match known.and_then(|(path, identity)| identity.probe_in(path)) {
+            Some(subject) => subject,
+            None => match self.probe(&plan, &limits, &settings) {
+                Ok(subject) => subject,
+                Err(error) => return baseline::report(error, &settings, self.format),
+            },
         };
-        let has_default_faults = is_bare && (plan.nodes.len() > 1 || plan.load.adds_faults);
-        let preface = has_default_faults.then(|| describe_default_faults(&plan, &state_files));
-        let has_official_faults = sources.has_challenge()
-            && !sources.is_typed("nemesis")
-            && plan.nemesis_script.is_none();
-        let test = Test { plan, swarm, settings, has_official_faults };
+        let campaign = Campaign::new(Plan::clone(&plan), limits, subject)
+            .map_err(|reason| CliError::Arguments(format!("the strategy {}.", escape(&reason))))?;
+        if !sources.has("seeds") && self.seed.is_none() {
+            self.seeds.end = self.seeds.end.max(campaign.seeds_needed().min(MAX_DEFAULT_SEEDS));
+        }
+        let test = Test { plan, campaign, settings, identity };
         let swept = self.run_seeds(&test, budget)?;
-        self.format.print_prose(&preface.unwrap_or_default())?;
         self.report(&test, swept)
+    }
+
+    fn probe(
+        &self,
+        plan: &Plan,
+        limits: &Limits,
+        settings: &Settings,
+    ) -> Result<Subject, ProbeError> {
+        let _bar = Bar::new("sweep", None, "probing for threads, files and requests");
+        probe(plan, limits, &settings.executor(self.jobs))
     }
 
     fn choose_seeds(&mut self, sources: &Sources) -> Result<(), CliError> {
@@ -188,52 +195,6 @@ impl SweepArguments {
     /// Whether only the budget ends the sweep.
     fn is_endless(&self) -> bool {
         self.budget.is_some() && self.seeds.end == NO_END
-    }
-
-    /// Lets the seeds add to the plan what the options leave open.
-    fn allow_additions(
-        &self,
-        plan: &mut Plan,
-        is_bare: bool,
-        swarm: Swarm,
-        sources: &Sources,
-    ) -> Additions {
-        let is_open = !self.fixed && plan.nemesis_script.is_none();
-        let has_limits = sources.has("availability") || sources.has("expect");
-        let names_no_fault = sources.has("nemesis") && plan.nemesis.is_empty();
-        plan.load.runs_commands = is_open && !names_no_fault && plan.has_operator_commands();
-        plan.load.adds_faults = is_bare && swarm.faults && !has_limits;
-        plan.load.adds_power_failures = may_cut_power(sources);
-        plan.load.waits_for_recovery =
-            !(self.fixed || has_limits || sources.has_challenge() || sources.has("recovery-time"));
-        // A fixed interval between faults may not fit into a short run.
-        plan.load.grows_with_seed = swarm.faults && !sources.has("time-limit");
-        Additions {
-            stalls: is_open && (!sources.has("nemesis") || sources.is_official("nemesis")),
-            crashes: is_open && swarm.faults && !has_limits && !sources.has_challenge(),
-        }
-    }
-
-    /// Adds what a few more runs reveal about a test program, and fits the default seeds to that.
-    fn plan_faults(
-        &mut self,
-        plan: Plan,
-        baseline: &Conclusion,
-        settings: &Settings,
-        sources: &Sources,
-    ) -> Result<CheckedPlan, CliError> {
-        let _bar = Bar::new("sweep", None, "learning the requests of the service");
-        let fixing = ["nemesis", "nemesis-script", "expect", "availability"];
-        let open = OpenChoices {
-            faults: !self.fixed && !fixing.iter().any(|name| sources.has(name)),
-            overlap: !sources.has("concurrency"),
-            power: may_cut_power(sources),
-        };
-        let plan = survey(plan, baseline, open, &settings.executor(self.jobs))?;
-        if !sources.has("seeds") && self.seed.is_none() {
-            self.seeds.end = default_seeds(&plan, self.seeds.end);
-        }
-        Ok(CheckedPlan::new(plan)?)
     }
 
     /// The seeds that this process is responsible for.
@@ -270,47 +231,9 @@ pub(crate) fn replay_commands(report: &Report, command_line: &[String]) -> Strin
     escape_lines(&text)
 }
 
-fn may_cut_power(sources: &Sources) -> bool {
-    sources.value("nemesis-kill-storage").is_none_or(|mode| mode != "kept")
-}
-
 /// The number of seeds in these ranges.
 pub(super) fn total(seeds: &[Range<u64>]) -> u64 {
     seeds.iter().map(|range| range.end - range.start).sum()
-}
-
-/// The faults of a sweep that names none, and how to add more.
-fn describe_default_faults(plan: &Plan, state_files: &BTreeSet<PathBuf>) -> String {
-    let mut added = String::new();
-    if !plan.durable_roles.is_empty() {
-        let name = state_files.first().map(|path| path.to_string_lossy());
-        added += &format!(
-            "The nodes keep files{}, so some seeds crash them and make their disks fail.\n",
-            name.map(|name| format!(", such as `{}`", escape(&name))).unwrap_or_default()
-        );
-    }
-    if plan.load.runs_commands && plan.load.adds_faults {
-        added += "Some seeds aim kills, pauses and partitions into the operator commands.\n";
-    }
-    if plan.nemesis.is_empty() {
-        let faults = match (added.is_empty(), plan.load.stalls_some_seeds) {
-            (false, _) => {
-                "To choose the faults: --nemesis adversary,partition,loss,kill, or --nemesis none"
-            }
-            (_, true) => {
-                "The network had no faults. To add some: --nemesis adversary,partition,loss,stall"
-            }
-            _ => "No faults were injected. To add some: --nemesis adversary,partition,loss",
-        };
-        return format!("{added}{faults}\n\n");
-    }
-    let clocks = if plan.host_kind().has_servers() { "" } else { ", and sets clocks back" };
-    let stall = if plan.load.stalls_some_seeds { ", stall" } else { "" };
-    format!(
-        "Faults: {}{stall}.\nThe adversary also kills nodes that keep files{clocks}.\n{added}\
-         To choose the faults, list them after --nemesis, or use --nemesis none.\n\n",
-        plan.nemesis.join(", ")
-    )
 }
 
 /// Warns about the options with which the nodes are not required to recover from faults.
@@ -324,18 +247,6 @@ fn warn_about_unchecked_recovery(plan: &Plan, mode: Mode) {
     output::note(&format!(
         "warning: with {option}, the sweep does not check that the nodes recover from faults."
     ));
-}
-
-/// The parameters that no option sets, which each seed may choose.
-pub(super) fn open_choices(is_set: &dyn Fn(&str) -> bool) -> Swarm {
-    let are_open = |names: &[&str]| !names.iter().any(|name| is_set(name));
-    Swarm {
-        nodes: are_open(&["node-count", "nodes", "node", "nodes-file"]),
-        faults: are_open(&["nemesis-interval"]),
-        latency: are_open(&["latency", "latency-dist"]),
-        rate: are_open(&["rate"]),
-        clients: are_open(&["concurrency"]),
-    }
 }
 
 /// Warns that `--seeds 100` is one seed. Stored runs have such command lines, so it can't change.
@@ -386,6 +297,8 @@ pub(crate) fn seed_range(text: &str) -> Result<Range<u64>, String> {
 mod tests {
     use std::path::Path;
 
+    use glomers_workbench::search::sweep::Swarm;
+
     use super::*;
     use crate::cli::args::gather;
     use crate::cli::commands::definition;
@@ -397,7 +310,7 @@ mod tests {
             let argv: Vec<String> = line.split(' ').map(str::to_owned).collect();
             let matches = definition().get_matches_from(&argv);
             let sources = gather(&definition(), &matches, &argv, Path::new("/")).expect("valid");
-            open_choices(&|name| sources.has(name))
+            limits::of(&sources, false, false).swarm
         };
         assert_eq!(open("-- --rate 1 --latency 2"), Swarm::ALL);
         assert_eq!(open("-nn1 -nn2"), Swarm { nodes: false, ..Swarm::ALL });

@@ -1,14 +1,15 @@
 //! `glomers test`: one stored run per seed.
 
-use std::ops::ControlFlow;
+use std::num::NonZero;
 
 use clap::Args;
 use glomers_protocol::text::escape;
+use glomers_workbench::internal::{baseline, fit_to_test};
 use glomers_workbench::plan::{KillStorage, Plan, Schedule};
 use glomers_workbench::run::{CheckedPlan, nemeses};
 use glomers_world::ClockKind;
 
-use crate::cli::args::{NoiseArguments, Sources};
+use crate::cli::args::{NoiseArguments, Sources, limits};
 use crate::cli::baseline;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
@@ -100,9 +101,14 @@ impl TestArguments {
                 escape(&command)
             ));
         }
-        let plan = match baseline::run(plan, &settings, sources, self.format)? {
-            ControlFlow::Continue((plan, _)) => plan,
-            ControlFlow::Break(status) => return Ok(status),
+        let plan = match baseline(&plan, &settings.executor(NonZero::new(1))) {
+            Ok(None) => plan,
+            Ok(Some((length, _))) => {
+                let mut plan = plan.into_plan();
+                fit_to_test(&mut plan, length, &limits::of_options(&|name| sources.has(name)));
+                CheckedPlan::new(plan)?
+            }
+            Err(error) => return baseline::report(error, &settings, self.format),
         };
         let mut results = RunResults::default();
         let status = self.run_seeds(&plan, &settings, &mut results);

@@ -6,8 +6,19 @@ use glomers_world::World;
 use glomers_world::internal::recovered_files;
 
 use super::{Cluster, Hosting};
-use crate::plan::Kind;
+use crate::plan::{KillStorage, Kind, Plan};
 use crate::run::account::FileUse;
+
+/// Whether the hosts of a role are meant to survive the plan's kills. `None` if a host is once it
+/// has synced a file.
+pub(super) fn known(plan: &Plan, role: &str) -> Option<bool> {
+    match plan.durable_roles.get(role) {
+        Some(_) if plan.nemesis_kill_storage == KillStorage::Kept => Some(true),
+        Some(true) => None,
+        // A role that never syncs is listed only if the user has asked for power failures.
+        listed => plan.load.has_probed_roles.then_some(listed.is_some()),
+    }
+}
 
 impl Cluster {
     /// Whether a running node has synced a file since its start.
@@ -18,16 +29,18 @@ impl Cluster {
 
     /// Whether the node has synced a file since its start, or needs no sync to survive a kill.
     pub(crate) fn is_durable(&self, world: &World, node: usize) -> bool {
-        self.hosts[node].keeps_files || self.has_synced(world, node)
+        self.hosts[node].is_durable.unwrap_or_else(|| self.has_synced(world, node))
     }
 
     /// Whether that was so for any of its processes.
     pub(crate) fn was_ever_durable(&self, world: &World, node: usize) -> bool {
-        self.hosts[node].has_synced || self.is_durable(world, node)
+        let host = &self.hosts[node];
+        host.is_durable.unwrap_or_else(|| host.has_synced || self.has_synced(world, node))
     }
 
-    /// Records what a process that is about to be killed has done with its files.
-    pub(super) fn remember_file_use(&mut self, world: &World, node: usize) {
+    /// Records what a process that is about to be killed has done with its threads and files.
+    pub(super) fn remember_process(&mut self, world: &World, node: usize) {
+        self.hosts[node].switches_before_kill = Some(self.switches_of(world, node));
         self.hosts[node].has_synced |= self.has_synced(world, node);
         if let Some(process) = self.running_host(world, node).filter(|_| !self.hosts[node].has_read)
         {

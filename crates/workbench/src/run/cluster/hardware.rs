@@ -36,13 +36,23 @@ impl Cluster {
         }
     }
 
-    /// The most switches between the threads of one running host.
+    /// Leaves the switches of threads so far out of [`Self::thread_switches`].
+    pub(crate) fn end_startup(&mut self, world: &World) {
+        for node in 0..self.hosts.len() {
+            self.hosts[node].startup_switches = self.switches_of(world, node);
+        }
+    }
+
+    /// The most switches between the threads of one host under test, until its first kill.
     pub(crate) fn thread_switches(&self, world: &World) -> u64 {
-        self.hosts
-            .iter()
-            .filter_map(|it| Some(world.thread_switches(it.process?)))
-            .max()
-            .unwrap_or(0)
+        let tested = (0..self.hosts.len()).filter(|&node| !self.hosts[node].kind.is_driver());
+        tested.map(|node| self.switches_of(world, node)).max().unwrap_or(0)
+    }
+
+    pub(super) fn switches_of(&self, world: &World, node: usize) -> u64 {
+        let host = &self.hosts[node];
+        let all = host.process.map_or(0, |process| world.thread_switches(process));
+        host.switches_before_kill.unwrap_or(all.saturating_sub(host.startup_switches))
     }
 
     /// A sentence on the first running host that can't stall at every kind of site.

@@ -82,8 +82,11 @@ pub(super) struct Host {
     pub(super) has_synced: bool,
     /// Whether an earlier process has read or mapped a file in its directory.
     pub(super) has_read: bool,
-    /// Whether it is known to keep its state in files, which a kill leaves as they are.
-    pub(super) keeps_files: bool,
+    /// Whether it is meant to survive a kill, if that does not depend on its syncs.
+    pub(super) is_durable: Option<bool>,
+    /// Its switches of threads before the first operation, and from then to its first kill.
+    pub(super) startup_switches: u64,
+    pub(super) switches_before_kill: Option<u64>,
     /// Grows while a fault of its disk affects a call.
     pub(super) disk_hits: u64,
 }
@@ -110,7 +113,9 @@ impl Host {
             disk_state: DiskState::default(),
             has_synced: false,
             has_read: false,
-            keeps_files: false,
+            is_durable: None,
+            startup_switches: 0,
+            switches_before_kill: None,
             disk_hits: 0,
         }
     }

@@ -44,7 +44,7 @@ impl Runner<'_> {
         }
         self.origin = self.world.now();
         self.world.set_origin(self.origin);
-        self.startup_switches = self.cluster.thread_switches(&self.world);
+        self.cluster.end_startup(&self.world);
         if let Some(order) = self.order.take() {
             self.world.set_delivery_order(order);
         }

@@ -9,11 +9,13 @@ use glomers_check::internal::CompactSort;
 use glomers_protocol::text::{escape, list};
 
 use super::behavior::Features;
+use super::coverage::PlanCoverage;
 use super::doubts::Doubt;
-use super::service::coverage::PlanCoverage;
-use super::{Coverage, Goals, SeedResult, Verdict, operator};
+use super::{Coverage, Goals, SeedResult, Verdict};
+use crate::run::account::CommandTally;
 use crate::search::controls::LONG_RECOVERY;
-use crate::text::count;
+use crate::text::{count, excerpt, grouped, joined};
+use crate::verdict::effects::unsuccessful_command;
 use crate::verdict::{Failure, Tally, headline};
 use crate::workloads::test_program::grouped_messages;
 
@@ -150,19 +152,20 @@ impl Report {
             text.extend(unmet.iter().map(|goal| format!("  {}\n", escape(goal))));
             text.push('\n');
         }
-        let (unsuccessful, commands) = operator::describe(&self.results).unzip();
+        let (unsuccessful, commands) = describe_commands(&self.results).unzip();
         text.extend(unsuccessful.into_iter().chain(self.allowed_failures()));
         let planned = self.plan_coverage();
         text.extend(planned.iter().filter(|_| !is_invalid).map(|coverage| format!("{coverage}\n")));
-        let stalls = self.stalls();
+        let restriction = self.results.iter().find_map(|run| run.stall_restriction.as_ref());
         if !is_invalid {
-            text.extend(self.progress().into_iter().chain(commands).chain(stalls.clone()));
+            text.extend(self.progress().into_iter().chain(commands));
+            text.extend(restriction.map(|sentence| format!("{}\n", escape(sentence))));
             text.extend(self.late_seeds());
         }
         // The estimate knows only messages, and nothing about the orders of threads.
         if validity == Validity::Valid
             && self.coverage.runs >= MIN_RUNS_FOR_COVERAGE
-            && stalls.is_none()
+            && self.results.iter().all(|run| run.stalls.unwrap_or(0) == 0)
             && planned.is_none()
             && self.coverage.runs_to_next_new().is_some()
         {
@@ -266,23 +269,11 @@ impl Report {
         let mut late = self.results.iter().filter(|run| run.recovered_slowly);
         let first = late.next()?.seed;
         Some(format!(
-            "In {}, such as seed {first}, the nodes caught up only when given {} s. To make that a \
-             failure, set --recovery-time.\n",
+            "In {}, such as seed {first}, the nodes caught up only when given {} s or more. To make \
+             that a failure, set --recovery-time.\n",
             count(1 + late.count() as u64, "seed"),
             LONG_RECOVERY.as_secs()
         ))
-    }
-
-    /// Lines on the search for races, if any thread was stalled.
-    fn stalls(&self) -> Option<String> {
-        let counts = self.results.iter().filter_map(|run| run.stalls).filter(|it| *it > 0);
-        let seeds = Some(counts.clone().count() as u64).filter(|seeds| *seeds > 0)?;
-        let (seeds, times) =
-            (count(seeds, "seed"), count(counts.fold(0, u64::saturating_add), "time"));
-        let mut text = format!("{seeds} looked for races, and stalled a thread {times}.\n");
-        let restriction = self.results.iter().find_map(|run| run.stall_restriction.as_ref());
-        text.extend(restriction.map(|sentence| format!("{}\n", escape(sentence))));
-        Some(text)
     }
 
     /// How many runs had this verdict.
@@ -317,6 +308,17 @@ pub fn doubts(report: &Report) -> Vec<(Doubt, Group)> {
         }
     }
     by_doubt.into_iter().map(|(doubt, runs)| (doubt, Group::new(runs))).collect()
+}
+
+/// The commands that never succeeded, each as a paragraph, and a line with the counts of all.
+fn describe_commands(results: &[SeedResult]) -> Option<(String, String)> {
+    let tallies = CommandTally::sum(results.iter().flat_map(|run| run.commands.clone()));
+    let counts = tallies.iter().map(|CommandTally { name, executions, successes, .. }| {
+        format!("{} {} of {}", excerpt(name, 100), grouped(*successes), grouped(*executions))
+    });
+    let counts = format!("Operator commands that succeeded: {}.\n", joined(counts, ", "));
+    let unsuccessful = tallies.iter().filter_map(unsuccessful_command).map(|text| text + "\n\n");
+    (!tallies.is_empty()).then(|| (unsuccessful.collect(), counts))
 }
 
 /// Faults miss in some seeds of any sweep. But if all valid seeds tested nothing, none counts.

@@ -4,6 +4,8 @@ use crate::released::sweep::sweep;
 fn result(seed: u64, operations: u64, failure: Option<&str>) -> SeedResult {
     let failure = failure.map(|kind| Failure::of(&[&format!("workload: {kind}")]));
     SeedResult {
+        strategy: String::new(),
+        effects: BTreeMap::new(),
         untested: None,
         omission: None,
         stalls: None,

@@ -1,20 +1,19 @@
 //! The search that follows the runs of a challenge, and the file that records its result.
 
 use std::fs;
-use std::num::NonZero;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 use glomers_check::Validity;
 use glomers_protocol::text::count;
-use glomers_workbench::internal::has_threads;
+use glomers_workbench::internal::{Campaign, Limits, ProbeError, Subject, probe};
 use glomers_workbench::run::CheckedPlan;
-use glomers_workbench::search::sweep::{Goals, Results, Seed, SeedResult, Swarm, Verdict};
+use glomers_workbench::search::sweep::{Goals, Results, SeedResult, Verdict};
 use glomers_world::internal::has_virtual_time;
 use serde::{Deserialize, Serialize};
 
 use crate::cli::ExitStatus;
-use crate::cli::commands::sweep::open_choices;
+use crate::cli::args::limits;
 use crate::cli::commands::test;
 use crate::cli::error::CliError;
 use crate::cli::settings::Settings;
@@ -86,17 +85,15 @@ pub(super) struct Stage {
 pub(super) fn run(stages: &[Stage], is_quiet: bool) -> Result<Searched, CliError> {
     let is_virtual = has_virtual_time();
     let (mut passed, mut omitted) = (Vec::new(), Vec::new());
-    for stage @ Stage { sweep: Sweep { kind, seeds, .. }, plan, settings } in stages {
-        let all = seeds.end - seeds.start;
+    for stage @ Stage { sweep: Sweep { kind, seeds, .. }, .. } in stages {
+        let (all, campaign) = (seeds.end - seeds.start, stage.campaign(is_virtual)?);
         let (tried, failed) = match (is_virtual, kind) {
-            (true, SweepKind::Stalls)
-                if !has_threads(plan, &settings.executor(NonZero::new(1)))? =>
-            {
+            (true, SweepKind::Stalls) if !campaign.subject().has_threads => {
                 continue;
             }
-            (true, _) => stage.sweep(is_quiet)?,
+            (true, _) => stage.sweep(&campaign, is_quiet)?,
             (false, _) if kind.needs_supervisor() => (0, None),
-            (false, _) => (1, stage.run_in_real_time(is_quiet)?),
+            (false, _) => (1, stage.run_in_real_time(&campaign, is_quiet)?),
         };
         if let Some(report) = failed {
             return Ok(Searched::Failed(*kind, Box::new(report)));
@@ -118,13 +115,26 @@ pub(super) fn run(stages: &[Stage], is_quiet: bool) -> Result<Searched, CliError
 }
 
 impl Stage {
-    fn swarm(&self) -> Swarm {
-        open_choices(&|name| self.sweep.options.contains(&format!("--{name} ")))
+    /// The seeds that `glomers sweep` runs with the same options.
+    fn campaign(&self, is_virtual: bool) -> Result<Campaign, CliError> {
+        let is_set = |name: &str| self.sweep.options.contains(&format!("--{name} "));
+        let limits = Limits { is_official: true, ..limits::of_options(&is_set) };
+        let executor = self.settings.executor(None);
+        let subject = match is_virtual.then(|| probe(&self.plan, &limits, &executor)) {
+            Some(Ok(subject)) => subject,
+            Some(Err(ProbeError::Execute(error))) => return Err(error.into()),
+            None | Some(Err(ProbeError::FailsWithoutFaults(_))) => Subject::default(),
+        };
+        Campaign::new(self.plan.clone().into_plan(), limits, subject).map_err(CliError::Arguments)
     }
 
     /// Runs the first seed, and returns its run unless that is valid.
-    fn run_in_real_time(&self, is_quiet: bool) -> Result<Option<Report>, CliError> {
-        let seed = Seed::new(&self.plan, self.swarm(), self.sweep.seeds.start)?;
+    fn run_in_real_time(
+        &self,
+        campaign: &Campaign,
+        is_quiet: bool,
+    ) -> Result<Option<Report>, CliError> {
+        let seed = campaign.seed(self.sweep.seeds.start)?;
         let request = Request { clock: test::clock(false), ..self.settings.request(seed.plan()) };
         let report = test::run_on_terminal(&request, is_quiet)?;
         Ok(Some(report).filter(|report| exit_status(report) != ExitStatus::Valid))
@@ -132,8 +142,12 @@ impl Stage {
 
     /// Sweeps until a seed is invalid. Returns how many seeds had the stage's condition, and if the
     /// sweep does not pass, the stored run to blame.
-    fn sweep(&self, is_quiet: bool) -> Result<(u64, Option<Report>), CliError> {
-        let Self { sweep: Sweep { kind, seeds, .. }, plan, settings } = self;
+    fn sweep(
+        &self,
+        campaign: &Campaign,
+        is_quiet: bool,
+    ) -> Result<(u64, Option<Report>), CliError> {
+        let Self { sweep: Sweep { kind, seeds, .. }, settings, .. } = self;
         let mut progress =
             SearchProgress::new(kind.phrase(), "seed", Some(seeds.end - seeds.start), is_quiet);
         let (mut results, mut done, mut reason) = (Results::default(), 0, None);
@@ -144,18 +158,14 @@ impl Stage {
             if is_invalid || reason.is_none() {
                 reason = run;
             }
-            // A solution need not give the faults anything to hit, nor reach its own goals so soon.
-            (result.untested, result.goals) = (None, Goals::default());
+            // A solution need not reach its own goals so soon.
+            result.goals = Goals::default();
             results.add(&mut result);
             if is_invalid { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         };
         let executor = settings.executor(None);
-        let mut plan = plan.clone().into_plan();
-        // The task states no deadline for the load that the search adds.
-        plan.load.waits_for_recovery = true;
-        let (test, is_wanted) =
-            ((&plan, self.swarm()), |it: &SeedResult| it.validity != Verdict::Valid);
-        seeds::sweep(&executor, &settings.program, test, seeds.clone(), is_wanted, see)?;
+        let is_wanted = |it: &SeedResult| it.validity != Verdict::Valid;
+        seeds::sweep(&executor, &settings.program, campaign, seeds.clone(), is_wanted, see)?;
         drop(progress);
         let report = results.report();
         let tried = report.results().iter().filter(|run| run.stalls != Some(0)).count() as u64;

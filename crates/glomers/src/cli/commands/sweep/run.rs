@@ -5,9 +5,9 @@ use std::ops::ControlFlow;
 use std::time::Duration;
 
 use glomers_protocol::text::escape;
-use glomers_workbench::internal::{Untested, grids};
+use glomers_workbench::internal::Campaign;
 use glomers_workbench::run::CheckedPlan;
-use glomers_workbench::search::sweep::{self, Results, SeedResult, Swarm, Verdict};
+use glomers_workbench::search::sweep::{Results, SeedResult, Verdict};
 use glomers_workbench::verdict::Failure;
 
 use super::budget::{self, Budget};
@@ -20,7 +20,7 @@ use crate::cli::settings::Settings;
 use crate::cli::terminal::output;
 use crate::cli::terminal::search::SearchProgress;
 use crate::execution::seeds;
-use crate::store::sweep_file::{Header, SweepFile};
+use crate::store::sweep_file::{Header, SweepFile, TestIdentity};
 use crate::text::shell;
 
 /// A sweep gives up on a cluster that does not start in this many seeds. Each may take seconds.
@@ -29,10 +29,10 @@ const MAX_FAILED_STARTS: u32 = 3;
 /// What all seeds of a sweep share.
 pub(super) struct Test {
     pub(super) plan: CheckedPlan,
-    pub(super) swarm: Swarm,
+    pub(super) campaign: Campaign,
     pub(super) settings: Settings,
-    /// A challenge may be solved without any message that its partitions could drop.
-    pub(super) has_official_faults: bool,
+    /// For the file of `--out`.
+    pub(super) identity: Option<TestIdentity>,
 }
 
 /// The seeds that have run.
@@ -46,18 +46,20 @@ pub(super) struct Swept {
 
 impl SweepArguments {
     fn open_file(&self, test: &Test) -> Result<(Option<SweepFile>, Results), CliError> {
-        let Some(path) = &self.out else { return Ok((None, Results::default())) };
-        let Settings { program, mode, argv, .. } = &test.settings;
+        let (Some(path), Some(identity)) = (&self.out, &test.identity) else {
+            return Ok((None, Results::default()));
+        };
+        let Settings { program, argv, .. } = &test.settings;
         // `merge` requires a result for each seed of the header.
         let seeds =
             self.seeds.start..if self.is_endless() { self.seeds.start } else { self.seeds.end };
-        let header = Header::new(&test.plan, test.swarm, *mode, program, &seeds, argv)?;
+        let header = Header::new(identity, &test.campaign, &seeds, argv);
         let (file, results) = SweepFile::open(path, header, program)?;
         Ok((Some(file), results))
     }
 
     pub(super) fn run_seeds(&self, test: &Test, budget: Option<Budget>) -> Result<Swept, CliError> {
-        let Test { plan, swarm, settings, has_official_faults } = test;
+        let Test { plan, campaign, settings, .. } = test;
         let (mut file, mut results) = self.open_file(test)?;
         let seeds = results.missing(self.seeds_of_shard()?);
         let seed_count = budget.is_none().then(|| total(&seeds));
@@ -77,7 +79,6 @@ impl SweepArguments {
             {
                 output::note(&format!("seed {}: {}", result.seed, escape(&result.sentence)));
             }
-            result.untested.take_if(|it| *it == Untested::Faults && *has_official_faults);
             results.add(&mut result);
             written = file.as_mut().map_or(Ok(()), |file| file.add(&result));
             failed_starts = failed_starts.filter(|_| result.operations == 0).map(|it| it + 1);
@@ -92,21 +93,14 @@ impl SweepArguments {
         let (mut examples, is_only_seed) = (Examples::default(), self.seed.is_some());
         let swept = if self.out.is_none() {
             let is_wanted = |result: &SeedResult| is_only_seed || Examples::is_notable(result);
-            seeds::sweep(
-                &executor,
-                &settings.program,
-                (plan, *swarm),
-                seeds,
-                is_wanted,
-                |result, run| {
-                    if let Some(run) = run {
-                        examples.add(&result, run);
-                    }
-                    see(result)
-                },
-            )
+            seeds::sweep(&executor, &settings.program, campaign, seeds, is_wanted, |result, run| {
+                if let Some(run) = run {
+                    examples.add(&result, run);
+                }
+                see(result)
+            })
         } else {
-            sweep::sweep(&executor, plan, *swarm, seeds, see)
+            campaign.run(&executor, seeds, see)
         };
         drop(progress);
         written?;
@@ -123,7 +117,7 @@ impl SweepArguments {
 
     /// Stores the examples, and prints the report.
     pub(super) fn report(&self, test: &Test, swept: Swept) -> Result<ExitStatus, CliError> {
-        let Test { plan, settings, .. } = test;
+        let Test { plan, campaign, settings, .. } = test;
         let Swept { results, done, examples, is_out_of_time } = swept;
         let (executor, missing) =
             (settings.executor(self.jobs), results.missing(self.seeds_of_shard()?));
@@ -135,10 +129,10 @@ impl SweepArguments {
         };
         let report = results.report().with_skipped(skipped);
         let reused = report.results().len() - done as usize;
-        let mut summary = Summary::of_sweep(&plan.workload, &seeds, &report, reused);
+        let mut summary =
+            Summary::of_sweep(&plan.workload, &seeds, &report, campaign.roster(), reused);
         if self.out.is_none() {
-            // The constant keeps the planner out of the playground's download.
-            let grids = if glomers_world::HAS_SUPERVISOR { grids(plan) } else { Vec::new() };
+            let grids = campaign.grids();
             summary.store = (!grids.is_empty()).then(|| settings.store.clone());
             summary.add_page(&report, grids, Some(&settings.argv));
         }

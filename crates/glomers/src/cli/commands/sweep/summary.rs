@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 
 use glomers_check::{Validity, Value};
-use glomers_workbench::internal::{Doubt, Grid, doubts};
+use glomers_workbench::internal::{Doubt, Effects, Grid, Roster, doubts};
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::exhaustive::Orders;
 use glomers_workbench::search::sweep::{Report, Verdict};
@@ -47,6 +47,7 @@ pub(crate) struct Summary<'a> {
     /// The seeds that are unknown or excused.
     doubts: Vec<GroupSummary>,
     grids: Vec<Grid>,
+    effects: Effects,
     /// The store, if it gets the page even without a failed run.
     pub(crate) store: Option<PathBuf>,
 }
@@ -66,6 +67,7 @@ impl<'a> Summary<'a> {
         workload: &'a str,
         seeds: &Range<u64>,
         report: &Report,
+        roster: Roster,
         reused: usize,
     ) -> Self {
         let counts = [
@@ -97,6 +99,9 @@ impl<'a> Summary<'a> {
                 all - reused
             );
         }
+        if !details.is_empty() && !details.ends_with("\n\n") {
+            details.push('\n');
+        }
         Self {
             workload,
             scope: format!("seeds {seeds:?}"),
@@ -107,6 +112,7 @@ impl<'a> Summary<'a> {
             tried: ("seeds", Value::record(counts)),
             failures: failures.collect(),
             doubts: doubts.collect(),
+            effects: Effects::new(roster, report.results()),
             grids: Vec::new(),
             store: None,
         }
@@ -127,6 +133,7 @@ impl<'a> Summary<'a> {
             tried: ("orders", Value::record(tried)),
             failures: failures.collect(),
             doubts: Vec::new(),
+            effects: Effects::default(),
             grids: Vec::new(),
             store: None,
         }
@@ -197,6 +204,7 @@ impl<'a> Summary<'a> {
             groups,
             doubts,
             grids: self.grids.clone(),
+            effects: self.effects.clone(),
         };
         let all = self.failures.iter().chain(&self.doubts);
         let stored: Vec<_> = all.filter_map(|it| it.directory.clone()).collect();
@@ -221,9 +229,10 @@ impl<'a> Summary<'a> {
     /// JUnit, the whole search is one test.
     pub(crate) fn publish_verdict(&self, format: Format) -> Result<(), CliError> {
         let name = format!("{}, {}", self.workload, self.scope);
-        let text = format!("{}{}\n", self.details, self.verdict);
-        github::publish_search(&name, self.validity, &self.verdict, &self.details);
-        format.print_prose(&format!("{}\n", self.verdict))?;
+        let details = format!("{}{}", self.details, self.effects);
+        let text = format!("{details}{}\n", self.verdict);
+        github::publish_search(&name, self.validity, &self.verdict, &details);
+        format.print_prose(&format!("{}{}\n", self.effects, self.verdict))?;
         if format == Format::Junit {
             let case = Case {
                 name: &name,
@@ -240,7 +249,9 @@ impl<'a> Summary<'a> {
             .map(|groups| Value::Vector(groups.iter().map(|it| it.value.clone()).collect()));
         let head = [("workload", self.workload.into()), self.tried.clone(), ("failures", failures)];
         let doubts = (!self.doubts.is_empty()).then_some(("doubts", doubts));
-        let entries = head.into_iter().chain(doubts).chain(self.of_test.clone());
+        let has_table = !self.effects.rows.is_empty();
+        let effects = has_table.then(|| ("strategies", self.effects.to_value()));
+        let entries = head.into_iter().chain(doubts).chain(effects).chain(self.of_test.clone());
         Ok(format
             .print_map(&Value::record(entries.chain([("valid?", self.validity.to_value())])))?)
     }

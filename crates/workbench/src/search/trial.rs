@@ -4,12 +4,13 @@ use std::fmt;
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
-use glomers_world::{Latency, LatencyDistribution};
 
+use super::points::{covers, points};
 use crate::plan::service::{Point, PointKind, TestRule};
 use crate::plan::span::Span;
-use crate::plan::{FaultScript, KillStorage, Load, OperatorCommand, Plan};
+use crate::plan::{FaultScript, Load, OperatorCommand, Plan, PlannedHost};
 use crate::run::nemeses::OPERATOR;
+use crate::run::requests::Entry;
 use crate::workloads::test_program::execution;
 
 /// How long a host is down, unless the trial is an outage. Random faults last up to twice as long.
@@ -18,8 +19,6 @@ pub(super) const DOWNTIME: Duration = Duration::from_secs(1);
 const SLACK: Duration = Duration::from_secs(1);
 /// How often the executions of an overlap start together.
 const ROUNDS: usize = 3;
-/// The mean pause between two operator commands, and the mean length of their faults.
-const COMMAND_INTERVAL: Duration = Duration::from_millis(400);
 /// The time from one kill of a flapping host to the next.
 const FLAP_PERIOD_S: usize = 8;
 
@@ -101,12 +100,9 @@ impl Trial {
     /// The run, with the other options of `base`.
     pub(super) fn plan(&self, base: &Plan) -> Plan {
         let mut plan = calm(base);
-        if self.unpowered().is_some() && plan.nemesis_kill_storage == KillStorage::Kept {
-            plan.nemesis_kill_storage = KillStorage::UnsyncedLost;
-        }
         if let Action::Command { index, fault, .. } = self.action {
             plan.nemesis = vec![fault.name().to_owned(), OPERATOR.to_owned()];
-            (plan.nemesis_interval, plan.nemesis_delay) = (COMMAND_INTERVAL, base.nemesis_delay);
+            plan.nemesis_delay = base.nemesis_delay;
             (plan.operations, plan.load.only_command) = (None, Some(index));
             return plan;
         }
@@ -114,7 +110,6 @@ impl Trial {
             let threads = (0..count).cycle().take(count * ROUNDS);
             plan.operations = Some(threads.map(execution).collect());
             (plan.concurrency, plan.time_limit) = (count, 2 * self.duration + SLACK);
-            plan.latency = Latency { distribution: LatencyDistribution::Uniform, ..plan.latency };
             return plan;
         }
         let first_kill = self.point.as_ref().and_then(|point| point.after_kill_of.as_ref());
@@ -131,6 +126,23 @@ impl Trial {
         plan.time_limit = window + self.outage().unwrap_or(DOWNTIME);
         plan.test_rules.extend(self.outage().map(|_| TestRule::Outage));
         plan
+    }
+
+    /// Aims at an occurrence of the point among these requests, which may be on other hosts.
+    pub(super) fn retarget(&mut self, hosts: &[PlannedHost], requests: &[Entry]) -> Option<()> {
+        let old = self.point.as_mut()?;
+        let words = |entry: &Entry| {
+            if entry.has_words(&old.words) { old.words.clone() } else { entry.shape.clone() }
+        };
+        let points = points(hosts, requests, Duration::MAX, words);
+        match points.into_iter().find(|new| covers(hosts, old, new)) {
+            Some(new) => {
+                (old.src, old.dest, old.occurrences, self.occurrence) =
+                    (new.src, new.dest, new.occurrences, 0);
+            }
+            None => self.point = self.outage().map(|_| None)?,
+        }
+        Some(())
     }
 
     fn aim(&self) -> Option<(u64, Duration)> {
@@ -210,7 +222,6 @@ pub(super) fn calm(base: &Plan) -> Plan {
             waits_for_recovery: base.load.waits_for_recovery,
             ..Load::default()
         },
-        survey: None,
         fail_fast: true,
         ..base.clone()
     }

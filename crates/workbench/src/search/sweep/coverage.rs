@@ -8,6 +8,10 @@ use glomers_check::Value;
 use glomers_protocol::text::{count, escape};
 use serde::{Deserialize, Serialize};
 
+use crate::plan::Plan;
+use crate::search::points::role;
+use crate::search::trial::{Action, DOWNTIME, Outage, Trial};
+
 const MAX_LISTED: usize = 3;
 
 /// What one seed has tried.
@@ -20,8 +24,8 @@ pub struct ServiceResult {
     pub(super) has_overlap: bool,
     /// Why its executions could not overlap.
     pub(super) no_overlap: Option<String>,
-    /// What its failure needs, or why its fault was not tried.
-    pub(in crate::search::sweep) note: Option<String>,
+    /// In the results of earlier versions, what its failure needs or why its fault was not tried.
+    pub(super) note: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
@@ -42,6 +46,26 @@ pub(super) struct TrialResult {
     pub(super) is_reached: bool,
 }
 
+impl ServiceResult {
+    pub(super) fn new(size: PlanSize, no_overlap: Option<String>) -> Self {
+        Self { size, no_overlap, ..Self::default() }
+    }
+}
+
+impl TrialResult {
+    pub(super) fn new(index: usize, trial: &Trial, plan: &Plan) -> Self {
+        let outage = match &trial.action {
+            Action::Outage { kind, hosts, lasts } => {
+                let lasts = if *kind == Outage::Flap { DOWNTIME } else { *lasts };
+                Some((role(&plan.hosts(), &hosts[0]).to_owned(), lasts.as_secs()))
+            }
+            _ => None,
+        };
+        let point = trial.point.as_ref().map(ToString::to_string);
+        Self { index, fault: trial.action.to_string(), point, outage, is_reached: false }
+    }
+}
+
 /// What a sweep has tried.
 #[derive(Debug, Default)]
 pub struct PlanCoverage<'a> {
@@ -58,9 +82,7 @@ pub struct PlanCoverage<'a> {
 
 impl<'a> PlanCoverage<'a> {
     /// `None` if there are no results.
-    pub(in crate::search::sweep) fn of(
-        results: impl Iterator<Item = &'a ServiceResult>,
-    ) -> Option<Self> {
+    pub(super) fn of(results: impl Iterator<Item = &'a ServiceResult>) -> Option<Self> {
         let mut results = results.peekable();
         let mut all = Self { size: results.peek()?.size, ..Self::default() };
         for result in results {

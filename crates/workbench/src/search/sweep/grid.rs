@@ -3,11 +3,9 @@
 use glomers_check::Validity;
 use serde::{Deserialize, Serialize};
 
-use super::schedule;
-use super::trial::{self, Action, Trial};
-use crate::plan::Plan;
-use crate::search::sweep::SeedResult;
-use crate::search::sweep::doubts::Doubt;
+use super::SeedResult;
+use super::doubts::Doubt;
+use crate::search::trial::{self, Action, Trial};
 
 /// A table with a column for each fault.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -31,14 +29,12 @@ pub struct Cell {
     trial: usize,
 }
 
-/// The tables of points, outages, overlaps and commands, without results. Empty unless the faults
-/// are planned.
-pub fn grids(plan: &Plan) -> Vec<Grid> {
-    let Some(survey) = &plan.survey else { return Vec::new() };
+/// The tables of points, outages, overlaps and commands, without results.
+pub(super) fn of<'a>(trials: impl Iterator<Item = &'a Trial>) -> Vec<Grid> {
     let mut grids = ["Point", "Outage", "Overlap", "Operator command"]
         .map(|title| Grid { title: title.to_owned(), ..Grid::default() });
     let [points, outages, overlaps, commands] = &mut grids;
-    for (index, Trial { action, point, .. }) in schedule::trials(plan, survey).iter().enumerate() {
+    for (index, Trial { action, point, .. }) in trials.enumerate() {
         let cell = Cell::of(index, &[]);
         match (action, point) {
             (Action::Outage { kind, hosts, lasts }, _) => {

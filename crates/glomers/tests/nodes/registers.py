@@ -1,0 +1,147 @@
+"""Registers in a journal, with the bug that the first argument names.
+
+registers.py BUG node       a node of lin-kv, with a thread per request. The others forward to n0.
+registers.py BUG serve      a server with a pool of threads, whose journal is in /tmp
+registers.py BUG test       writes registers of its own, and checks all that it has written
+registers.py BUG compact    asks the server to rewrite its journal
+"""
+
+import itertools
+import json
+import os
+import queue
+import socket
+import sys
+import threading
+import time
+
+BUG, MODE = sys.argv[1:]
+
+
+class Store:
+    def __init__(self):
+        self.lock, self.values = threading.Lock(), {}
+        self.journal = os.open("journal", os.O_RDWR | os.O_CREAT | os.O_APPEND)
+        with open("journal") as lines:
+            for line in lines:
+                self.values.update(json.loads(line))
+        # A failed sync may have left records that can be read, but are not on the disk.
+        self.compact(BUG == "recovers-in-place")
+
+    def append(self, values):
+        for bug, call in [
+            ("ignores-write-errors", lambda: os.write(self.journal, json.dumps(values).encode() + b"\n")),
+            ("ignores-sync-errors", lambda: os.fsync(self.journal)),
+        ]:
+            try:
+                call()
+            except OSError:
+                if bug != BUG:
+                    raise
+
+    def compact(self, is_in_place):
+        name = "journal" if is_in_place else "journal.new"
+        os.close(self.journal)
+        self.journal = os.open(name, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_APPEND)
+        self.append(self.values)
+        os.rename(name, "journal")
+        directory = os.open(".", os.O_RDONLY)
+        os.fsync(directory)
+        os.close(directory)
+
+    def apply(self, request):
+        with self.lock:
+            kind, key, values = request["type"], str(request.get("key")), self.values
+            if kind in ("read", "cas") and key not in values:
+                return {"type": "error", "code": 20}
+            if kind == "read":
+                return {"type": "read_ok", "value": values[key]}
+            if kind == "cas" and values[key] != request["from"]:
+                return {"type": "error", "code": 22}
+            change = {key: request.get("to", request.get("value"))}
+            try:
+                self.compact(BUG == "compacts-in-place") if kind == "compact" else self.append(change)
+            except OSError:
+                os._exit(1)
+            self.values = values | change
+        if BUG == "logs-unlocked":
+            values = self.values
+            os.write(2, b"counting a change\n")
+            self.values = values | {"changes": values.get("changes", 0) + 1}
+        return {"type": kind + "_ok"}
+
+
+def node():
+    store, waiting, cache, ids = Store(), {}, {}, itertools.count(time.time_ns() // 1000)
+
+    def send(src, dest, body):
+        os.write(1, json.dumps({"src": src, "dest": dest, "body": body}).encode() + b"\n")
+
+    def forward(src, request):
+        replies = waiting[number := next(ids)] = queue.SimpleQueue()
+        send(src, "n0", request | {"msg_id": number})
+        try:
+            reply = cache[request["type"], request["key"]] = replies.get(timeout=0.3)
+        except queue.Empty:
+            reply = {"type": "error", "code": 11 if BUG == "denies-timeouts" else 13}
+            if BUG == "reads-cache" and request["type"] == "read":
+                return cache.get(("read", request["key"]), reply)
+        return reply
+
+    def handle(src, dest, body):
+        if body["type"] == "init":
+            reply = {"type": "init_ok"}
+        else:
+            reply = store.apply(body) if dest == "n0" else forward(dest, body)
+        send(dest, src, reply | {"in_reply_to": body["msg_id"]})
+
+    for message in map(json.loads, sys.stdin):
+        if "in_reply_to" not in (body := message["body"]):
+            threading.Thread(target=handle, args=(message["src"], message["dest"], body)).start()
+        elif replies := waiting.pop(body["in_reply_to"], None):
+            replies.put(body)
+
+
+def serve():
+    os.makedirs("/tmp/registers", exist_ok=True)
+    os.chdir("/tmp/registers")
+    store, listener = Store(), socket.create_server(("", 7000))
+
+    def work():
+        while True:
+            try:
+                with listener.accept()[0] as peer:
+                    peer.settimeout(1)
+                    if line := peer.recv(999):
+                        peer.sendall(json.dumps(store.apply(json.loads(line))).encode())
+                        peer.recv(1)
+            except OSError as error:
+                if BUG == "dies-of-resets" and isinstance(error, ConnectionError):
+                    os._exit(1)
+
+    for _ in range(4):
+        threading.Thread(target=work).start()
+
+
+def ask(**request):
+    while True:
+        try:
+            with socket.create_connection(("db", 7000), timeout=1) as server:
+                server.sendall(json.dumps(request).encode())
+                return json.loads(server.recv(999))
+        except (OSError, ValueError):
+            time.sleep(0.5)
+
+
+def test():
+    with open("written", "a+", buffering=1) as written:
+        for _ in range(8):
+            ask(type="write", key=(key := os.urandom(4).hex()), value=1)
+            print(key, file=written)
+            time.sleep(0.05)
+        written.seek(0)
+        if any("value" not in ask(type="read", key=key) for key in written.read().split()):
+            sys.exit("error: a register is lost")
+
+
+{"node": node, "serve": serve, "test": test, "compact": lambda: ask(type="compact")}[MODE]()

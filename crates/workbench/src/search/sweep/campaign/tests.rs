@@ -1,0 +1,211 @@
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use glomers_node::Random;
+
+use super::*;
+use crate::plan::service::{Point, PointKind, Survey};
+use crate::plan::{ClusterFile, KillStorage};
+use crate::run::nemeses::adversary::{FAULTS, TACTICS};
+use crate::run::nemeses::{ADVERSARY, OPERATOR, STALL};
+use crate::search::sweep::Swarm;
+
+const CLIENT: &str = "[client]\nrun = 'client'";
+const TEST: &str = "[test]\nrun = 'test'";
+
+fn cluster(workload: &str, keys: &str, driver: &str) -> Plan {
+    let text = format!("version = 3\n[host.db]\nrun = 'db'\ncount = 3\n{keys}\n{driver}");
+    let file = ClusterFile::new("/cluster.toml", text, Vec::new());
+    let nodes = file.nodes().expect("the file is valid");
+    Plan { nodes, concurrency: 3, cluster: Some(file), ..Plan::new(workload, 0) }
+}
+
+fn no_options() -> Limits {
+    Limits {
+        faults_ruled_out_by: None,
+        stalls_ruled_out_by: None,
+        commands_ruled_out_by: None,
+        fixes_length: false,
+        fixes_storage: false,
+        fixes_recovery: false,
+        ..Limits::only(Swarm::ALL)
+    }
+}
+
+fn durable(plan: &Plan, syncs: bool) -> Subject {
+    let durable_roles = [(plan.hosts()[0].role.clone(), syncs)].into();
+    Subject { durable_roles, has_syncs: syncs, ..Subject::default() }
+}
+
+fn survey(plan: &Plan, points: u64) -> Survey {
+    let point = |number| Point {
+        kind: PointKind::Request,
+        src: "test".into(),
+        dest: plan.nodes[0].clone(),
+        words: format!("put{number}"),
+        occurrences: vec![(1, Duration::ZERO), (2, Duration::from_millis(5))],
+        is_answered: true,
+        causes_sync: false,
+        after_kill_of: None,
+    };
+    let points = (0..points).map(point).collect();
+    Survey { duration: Duration::from_secs(1), points, no_overlap: None }
+}
+
+/// A random system, with random options.
+fn any_case(case: u64) -> (Plan, Limits, Subject) {
+    use KillStorage::{Kept, Torn, UnsyncedLost};
+    let mut random = Random::derive(case, "campaign");
+    let keys = ["", "operator.compact = 'compact'", "volatile = true", "faults = ['pause']"];
+    let keys = *random.choose(&keys).unwrap();
+    let workload = *random.choose(&["lin-kv", "g-set"]).unwrap();
+    let mut plan = match random.below(3) {
+        0 => Plan::new(workload, 0),
+        1 => cluster(workload, keys, CLIENT),
+        _ => cluster("test", keys, TEST),
+    };
+    let (storage, points) = (*random.choose(&[Kept, UnsyncedLost, Torn]).unwrap(), random.below(9));
+    let mut sometimes = || random.chance(0.3);
+    let [nodes, faults, latency, rate, clients] = [(); 5].map(|()| !sometimes());
+    let mut limits = Limits {
+        swarm: Swarm { nodes, faults, latency, rate, clients },
+        fixes_length: sometimes(),
+        fixes_storage: sometimes(),
+        fixes_recovery: sometimes(),
+        ..no_options()
+    };
+    if limits.fixes_storage {
+        plan.nemesis_kill_storage = storage;
+    }
+    if sometimes() {
+        let all = [ADVERSARY, STALL, "kill", "loss", "partition", "sync-failure", "write-failure"];
+        plan.nemesis = all.into_iter().filter(|_| sometimes()).map(str::to_owned).collect();
+        limits.faults_ruled_out_by = Some("--nemesis".to_owned());
+        limits.stalls_ruled_out_by = Some("--nemesis".to_owned());
+    }
+    let mut subject = if sometimes() { Subject::default() } else { durable(&plan, !sometimes()) };
+    subject.has_threads = !sometimes();
+    subject.survey = (plan.has_test() && limits.adds_faults()).then(|| survey(&plan, points));
+    (plan, limits, subject)
+}
+
+fn any_campaign(case: u64) -> Campaign {
+    let (plan, limits, subject) = any_case(case);
+    Campaign::new(plan, limits, subject).expect("some strategy applies")
+}
+
+#[test]
+fn every_plan_respects_the_options() {
+    let mut seen = BTreeSet::new();
+    for case in 0..150 {
+        let ((base, limits, _), campaign) = (any_case(case), any_campaign(case));
+        for seed in (0..9).chain([17 + case, u64::MAX - case]) {
+            let Seed { plan, strategy, trial, .. } = campaign.seed(seed).expect("a valid plan");
+            let (open, is_random) = (limits.swarm, trial.is_none());
+            let length = plan.time_limit.saturating_sub(plan.liveness);
+            let keeps_storage = plan.nemesis_kill_storage == base.nemesis_kill_storage;
+            let is_named = |fault: &String| match fault.as_str() {
+                _ if base.has_fault(fault) => true,
+                ADVERSARY => plan.settings.words(&FAULTS).iter().all(|it| base.has_fault(it)),
+                _ => fault == OPERATOR,
+            };
+            for (option, is_respected) in [
+                ("nodes", open.nodes || plan.nodes == base.nodes),
+                ("rate", open.rate || plan.rate_hz.total_cmp(&base.rate_hz).is_eq()),
+                ("even rate", open.rate || !plan.load.has_bursts && !plan.load.has_quiet_end),
+                ("latency", open.latency || plan.latency == base.latency),
+                ("interval", open.faults || plan.nemesis_interval == base.nemesis_interval),
+                ("storage", !limits.fixes_storage || keeps_storage),
+                ("volatile", !base.hosts()[0].is_volatile || keeps_storage),
+                ("recovery", !limits.fixes_recovery || plan.recovery == base.recovery),
+                ("wait", limits.fixes_recovery != plan.load.waits_for_recovery),
+                ("faults", limits.adds_faults() || plan.nemesis.iter().all(is_named)),
+                // A planned fault needs one execution, and a time limit that fits it.
+                ("most clients", open.clients || plan.concurrency <= base.concurrency),
+                ("clients", open.clients || !is_random || plan.concurrency == base.concurrency),
+                ("length", !limits.fixes_length || !is_random || length == base.time_limit),
+            ] {
+                assert!(is_respected, "{option} in case {case}, seed {seed} ({})", strategy.name);
+            }
+            seen.insert(strategy.name);
+        }
+    }
+    assert_eq!(seen.len(), STRATEGIES.len());
+}
+
+#[test]
+fn each_strategy_gets_one_of_the_first_seeds_and_its_share_of_the_rest() {
+    for case in 0..150 {
+        let Campaign { members, period, .. } = any_campaign(case);
+        assert!(period.iter().map(|it| it.0).take(members.len()).eq(0..members.len()));
+        let rounds = members.iter().map(|it| it.trials.len().div_ceil(it.strategy.weight));
+        let rounds = rounds.fold(1, usize::max);
+        for (index, Member { strategy, trials, .. }) in members.iter().enumerate() {
+            let share = if trials.is_empty() { rounds * strategy.weight } else { trials.len() };
+            let turns = period.iter().filter(|it| it.0 == index).map(|it| it.1);
+            assert!(turns.eq(0..share), "{} in case {case}", strategy.name);
+        }
+    }
+}
+
+#[test]
+fn the_stated_number_of_seeds_runs_every_trial_once() {
+    let plan = cluster("test", "operator.compact = 'compact'", TEST);
+    let subject = Subject { survey: Some(survey(&plan, 12)), ..durable(&plan, true) };
+    let campaign = Campaign::new(plan, no_options(), subject).unwrap();
+    let index = |seed| Some(campaign.seed(seed).ok()?.service?.trial?.index);
+    let mut indices: Vec<_> = (0..campaign.seeds_needed()).filter_map(index).collect();
+    indices.sort_unstable();
+    assert_eq!(indices, Vec::from_iter(0..12 * 3 + 10 + 3 + 6));
+}
+
+#[test]
+fn a_shard_with_a_stored_probe_gets_the_same_plans_in_any_order() {
+    for case in 0..30 {
+        let ((plan, limits, subject), whole) = (any_case(case), any_campaign(case));
+        let stored = serde_json::from_str(&serde_json::to_string(&subject).unwrap()).unwrap();
+        let shard = Campaign::new(Plan { seed: 10, ..plan }, limits, stored).unwrap();
+        let plans: Vec<_> = (0..20).map(|seed| whole.plan(seed)).collect();
+        assert!((10..20).rev().all(|seed| shard.plan(seed) == plans[seed as usize]), "{case}");
+    }
+}
+
+/// The first plans of a sweep without options.
+fn plans(plan: Plan, subject: Subject) -> Vec<Plan> {
+    let campaign = Campaign::new(plan, no_options(), subject).unwrap();
+    (0..66).map(|seed| campaign.plan(seed).0).collect()
+}
+
+#[test]
+fn no_other_strategy_takes_the_turn_of_a_tactic() {
+    let plan = cluster("lin-kv", "operator.compact = 'compact'", CLIENT);
+    let plans = plans(plan.clone(), Subject { has_threads: true, ..durable(&plan, true) });
+    let attacks = plans.iter().filter(|plan| plan.has_fault(ADVERSARY));
+    let tactics = attacks.map(|plan| plan.settings.text(&TACTICS));
+    assert!(tactics.eq(TACTICS.default.split(',').cycle().take(24)));
+}
+
+#[test]
+fn a_system_gets_the_faults_that_it_promises_to_survive() {
+    let faults = |plan: Plan, syncs: Option<bool>| {
+        let subject = syncs.map(|syncs| durable(&plan, syncs)).unwrap_or_default();
+        let mut names = BTreeSet::new();
+        for plan in plans(plan, subject) {
+            let cuts_power =
+                plan.has_fault("kill") && plan.nemesis_kill_storage != KillStorage::Kept;
+            names.extend(plan.nemesis.into_iter().chain(cuts_power.then(|| "power".to_owned())));
+        }
+        Vec::from_iter(names).join(" ")
+    };
+    let (set, network) =
+        (|| Plan::new("g-set", 0), "adversary loss one-way partition pause reordering");
+    assert_eq!(faults(set(), None), "");
+    assert_eq!(faults(set(), Some(false)), "kill write-failure");
+    assert_eq!(faults(set(), Some(true)), "kill power sync-failure write-failure");
+    assert_eq!(faults(Plan::new("lin-kv", 0), None), network);
+    assert_eq!(faults(Plan::new("txn-rw-register", 0), None), network);
+    assert_eq!(faults(cluster("g-set", "", CLIENT), None), format!("{network} reset"));
+    assert_eq!(faults(cluster("lin-kv", "faults = ['reset']", CLIENT), None), "reset");
+    let cache = cluster("g-set", "faults = ['kill']\nvolatile = true", CLIENT);
+    assert_eq!(faults(cache, Some(true)), "kill");
+}

@@ -1,0 +1,81 @@
+//! What the options of a sweep leave to its seeds.
+
+use serde::Serialize;
+
+/// The options of a plan that a seed may choose. The others stay as the user set them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub struct Swarm {
+    /// The number of nodes, from 1 to the plan's, and at least 2 if there are faults, or 3 for
+    /// consensus. The nodes are named `n0`, `n1`, …, as in the official tests.
+    pub nodes: bool,
+    /// Which of the plan's faults are enabled, always at least one, and their interval. The
+    /// interval ranges from a fifth of the plan's to twice the plan's, but is at most a quarter of
+    /// the time limit, so that faults begin and end several times.
+    pub faults: bool,
+    /// The mean latency, from none to twice the plan's (or to 50 ms, where it has none), and its
+    /// distribution. A long tail makes requests to services time out, which no fault of the network
+    /// does.
+    pub latency: bool,
+    /// The rate, from a quarter of the plan's to four times the plan's, or to 100 operations per
+    /// second if that is more: races need concurrent operations.
+    pub rate: bool,
+    /// The number of clients, from one to two per node, or up to the plan's if that is more.
+    pub clients: bool,
+}
+
+impl Swarm {
+    /// Everything is varied.
+    pub const ALL: Self =
+        Self { nodes: true, faults: true, latency: true, rate: true, clients: true };
+    /// Nothing is varied: the runs differ only in their seed.
+    pub const NONE: Self =
+        Self { nodes: false, faults: false, latency: false, rate: false, clients: false };
+}
+
+/// What the user has decided. A plan alone can't tell a chosen value from a default.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Limits {
+    /// The parts of the load that are open.
+    pub swarm: Swarm,
+    /// The option that rules out the faults which the plan does not name, if one does.
+    pub faults_ruled_out_by: Option<String>,
+    /// The same for stalls of threads.
+    pub stalls_ruled_out_by: Option<String>,
+    /// The same for operator commands.
+    pub commands_ruled_out_by: Option<String>,
+    /// Whether the time limit is decided.
+    pub fixes_length: bool,
+    /// Whether the time before the first random fault is.
+    pub fixes_delay: bool,
+    /// Whether the effect of a kill on unsynced data is.
+    pub fixes_storage: bool,
+    /// Whether the recovery time is.
+    pub fixes_recovery: bool,
+    /// Whether the options are those of a challenge's official test.
+    pub is_official: bool,
+    /// The names of the selected strategies. Empty for all.
+    pub strategies: Vec<String>,
+}
+
+impl Limits {
+    /// The seeds choose only what `swarm` lists, and only among the plan's faults.
+    pub(crate) fn only(swarm: Swarm) -> Self {
+        let plan = || Some("the plan".to_owned());
+        Self {
+            swarm,
+            faults_ruled_out_by: plan(),
+            stalls_ruled_out_by: plan(),
+            commands_ruled_out_by: plan(),
+            fixes_length: true,
+            fixes_delay: true,
+            fixes_storage: true,
+            fixes_recovery: true,
+            is_official: false,
+            strategies: Vec::new(),
+        }
+    }
+
+    pub(super) fn adds_faults(&self) -> bool {
+        self.faults_ruled_out_by.is_none()
+    }
+}

@@ -1,0 +1,113 @@
+//! The short runs before a sweep, which find out what a system has. Their seeds are fixed, so every
+//! shard learns the same.
+//!
+//! - `subject`: the result;
+//! - `baseline` and `survey`: the runs of a test program, which takes the place of a workload.
+
+pub(crate) mod baseline;
+mod subject;
+pub(super) mod survey;
+
+use std::time::Duration;
+
+use glomers_world::HAS_SUPERVISOR;
+
+use self::baseline::{ProbeError, baseline};
+pub use self::subject::Subject;
+use super::limits::Limits;
+use crate::executor::{ExecuteError, Executor, Finished, Job};
+use crate::plan::span::Span;
+use crate::plan::{FaultScript, KillStorage, Load, Plan};
+use crate::run::CheckedPlan;
+use crate::run::nemeses::{DISK_ERRORS, KILL, STALL};
+use crate::search::controls::without_faults;
+use crate::text::joined;
+
+/// A node has threads if they take turns this often during a few operations. The helper threads of
+/// an event loop don't.
+const MIN_SWITCHES: u64 = 5;
+/// A run is repeated with the next length if too few operations succeed, as during an election.
+const LENGTHS_S: [u64; 3] = [3, 12, 48];
+const MIN_SUCCESSES: usize = 4;
+/// The rate for every three nodes.
+const RATE_HZ: f64 = 4.0;
+
+/// Learns what the strategies that `limits` allow need to know about the system of a plan.
+///
+/// # Errors
+/// [`ProbeError`].
+pub fn probe(plan: &Plan, limits: &Limits, executor: &Executor<'_>) -> Result<Subject, ProbeError> {
+    let names_crashes = DISK_ERRORS.into_iter().chain([KILL]).any(|it| plan.has_fault(it));
+    let restarts = limits.adds_faults() || limits.swarm.faults && names_crashes;
+    let may_stall = limits.stalls_ruled_out_by.is_none() || plan.has_fault(STALL);
+    Ok(match baseline(plan, executor)? {
+        _ if !HAS_SUPERVISOR => Subject::default(),
+        Some((length, run)) => Subject {
+            test_length: Some(length),
+            ..survey::survey(plan, &run, limits, restarts, executor)?
+        },
+        None if restarts || may_stall => watch_workload(plan, restarts, executor)?,
+        None => Subject::default(),
+    })
+}
+
+/// Lets the hosts serve a light load, and if it `restarts` them, does so again afterward.
+fn watch_workload(
+    plan: &Plan,
+    restarts: bool,
+    executor: &Executor<'_>,
+) -> Result<Subject, ExecuteError> {
+    let (hosts, mut subject) = (plan.hosts(), Subject::default());
+    let victims = hosts.iter().enumerate().filter(|(_, host)| restarts && host.accepts(KILL));
+    let names = joined(victims.clone().map(|(_, host)| &host.name), ", ");
+    for uptime in LENGTHS_S.map(Duration::from_secs) {
+        let mut light = light_load(plan, uptime);
+        if !names.is_empty() {
+            let script = FaultScript::new(format!("at {} for 1ms kill {names}", Span(uptime)));
+            (light.nemesis_script, light.time_limit) = (Some(script), 2 * uptime);
+        }
+        let run = executor.run(Job::new(&CheckedPlan::new(light)?).with_history())?;
+        let account = &run.conclusion.facts.account;
+        subject.has_threads |= account.thread_switches >= MIN_SWITCHES;
+        for (index, host) in victims.clone() {
+            if let Some(used) = account.file_uses.get(index) {
+                subject.add_restart(&host.role, used, uptime);
+            }
+        }
+        // A node may read its files only when it serves again.
+        let is_recovering = subject.has_syncs
+            && subject.durable_roles.is_empty()
+            && successes(&run).all(|at| at <= uptime);
+        let has_served = successes(&run).filter(|at| *at <= uptime).count() >= MIN_SUCCESSES;
+        if has_served && !is_recovering || is_broken(&run) {
+            break;
+        }
+    }
+    Ok(subject)
+}
+
+fn light_load(plan: &Plan, time_limit: Duration) -> Plan {
+    Plan {
+        concurrency: plan.nodes.len(),
+        rate_hz: RATE_HZ * plan.nodes.len().div_ceil(3) as f64,
+        time_limit,
+        recovery: Duration::ZERO,
+        nemesis_kill_storage: KillStorage::Kept,
+        // Otherwise Go's runtime would get a single thread.
+        stalls_threads: true,
+        fail_fast: false,
+        load: Load::default(),
+        seed: 0,
+        ..without_faults(plan)
+    }
+}
+
+/// The times at which operations succeeded.
+fn successes(run: &Finished) -> impl Iterator<Item = Duration> {
+    run.history.iter().filter(|it| it.is_ok()).map(|it| Duration::from_nanos(it.time_ns))
+}
+
+/// Whether a longer trial would get no further.
+fn is_broken(Finished { conclusion, .. }: &Finished) -> bool {
+    conclusion.counts.invoked == 0 || conclusion.is_aborted || !conclusion.facts.exits.is_empty()
+}

@@ -1,0 +1,69 @@
+//! A test program must pass without faults, before its failures can say anything about them.
+
+use std::time::Duration;
+
+use glomers_check::Validity;
+
+use crate::executor::{ExecuteError, Executor, Job};
+use crate::plan::{ClusterFile, Plan};
+use crate::run::CheckedPlan;
+use crate::search::sweep::limits::Limits;
+use crate::verdict::Conclusion;
+use crate::workloads;
+
+/// The length of the test is rounded up to a multiple of this.
+const STEP_MS: u64 = 100;
+
+/// Why a system can't be tested with faults.
+#[derive(Debug, thiserror::Error)]
+pub enum ProbeError {
+    /// This run of its test program is not valid.
+    #[error("the test does not pass without faults")]
+    FailsWithoutFaults(Box<CheckedPlan>),
+    /// A run could not be executed.
+    #[error(transparent)]
+    Execute(#[from] ExecuteError),
+}
+
+/// The length and the run of the plan's test program without faults, if it has one.
+///
+/// # Errors
+/// [`ProbeError`].
+pub fn baseline(
+    plan: &Plan,
+    executor: &Executor<'_>,
+) -> Result<Option<(Duration, Conclusion)>, ProbeError> {
+    // The constant keeps this code out of the playground's download.
+    let Some(mut plan) = workloads::baseline(plan).filter(|_| glomers_world::HAS_SUPERVISOR) else {
+        return Ok(None);
+    };
+    loop {
+        let checked = CheckedPlan::new(plan.clone()).map_err(ExecuteError::from)?.with_seed(0);
+        let run = executor.run(Job::new(&checked).with_history())?;
+        if run.conclusion.validity != Validity::Valid {
+            return Err(ProbeError::FailsWithoutFaults(Box::new(checked)));
+        }
+        let first = run.history.iter().find(|operation| operation.is_ok());
+        let steps = first.map_or(0, |operation| operation.time_ns) / (STEP_MS * 1_000_000) + 1;
+        let length = Duration::from_millis(steps * STEP_MS);
+        let runs_twice = plan.operations.as_ref().is_some_and(|planned| planned.len() > 1);
+        if length <= plan.time_limit || !runs_twice {
+            return Ok(Some((length, run.conclusion)));
+        }
+        // The second execution had no time to start.
+        plan.time_limit = length;
+    }
+}
+
+/// Makes the faults last for a whole execution of a test with this length.
+pub fn fit_to_test(plan: &mut Plan, length: Duration, limits: &Limits) {
+    if limits.fixes_length {
+        return;
+    }
+    // A test that doesn't retry may never succeed under faults, so it first gets time without them.
+    if !limits.fixes_delay && plan.cluster.as_ref().is_some_and(ClusterFile::repeats_failing_test) {
+        // A sweep may double the latency.
+        plan.nemesis_delay = 2 * length;
+    }
+    plan.time_limit = plan.nemesis_delay + plan.time_limit.max(length);
+}

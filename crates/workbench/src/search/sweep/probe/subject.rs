@@ -1,0 +1,93 @@
+//! What the probe has learned about a system.
+//!
+//! A node keeps its state in a file if it writes that file while it serves operations, and reads it
+//! after a restart. A log is never read, and caches and process ids are written at the start.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::plan::service::Survey;
+use crate::run::account::FileUse;
+
+/// A server may go on starting for this long after it is ready.
+const START: Duration = Duration::from_millis(100);
+
+/// What a system has, as far as the options of its sweep make that matter.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Subject {
+    /// Whether the threads or processes of a host take turns while it serves operations.
+    pub has_threads: bool,
+    /// The roles that keep their state in files, and whether each syncs them.
+    pub(crate) durable_roles: BTreeMap<String, bool>,
+    /// One of those files.
+    pub(crate) state_file: Option<String>,
+    /// Whether a host syncs any file, if only a log.
+    pub(crate) has_syncs: bool,
+    /// How long a test program takes without faults, rounded up.
+    pub(crate) test_length: Option<Duration>,
+    /// Whether it fails if one of its requests is lost.
+    pub(crate) is_fragile: bool,
+    /// Its points, if faults may be planned there.
+    pub(crate) survey: Option<Survey>,
+}
+
+impl Subject {
+    /// Adds a host that had served operations for `uptime` when it was killed.
+    pub(super) fn add_restart(&mut self, role: &str, used: &FileUse, uptime: Duration) {
+        let recovered = used.recovered.iter().flatten();
+        let state = recovered.filter(|file| file.age.is_none_or(|age| age + START < uptime));
+        let path = state.map(|file| file.path.to_string_lossy().into_owned()).min();
+        let is_durable = match &used.recovered {
+            // Writes through a mapping leave no time, so after a sync, any file counts.
+            Some(files) => path.is_some() || used.has_synced && !files.is_empty(),
+            // It has died at its restart, perhaps while it read its state.
+            None => used.has_synced || used.has_read,
+        };
+        if is_durable {
+            *self.durable_roles.entry(role.to_owned()).or_default() |= used.has_synced;
+        }
+        self.state_file = self.state_file.take().or(path);
+        self.has_syncs |= used.has_synced;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use glomers_world::internal::data_files::RecoveredFile;
+
+    use super::*;
+
+    #[test]
+    fn state_is_written_while_serving_and_read_after_a_restart() {
+        let file = |age_s: Option<u64>| {
+            Some(vec![RecoveredFile { path: "file".into(), age: age_s.map(Duration::from_secs) }])
+        };
+        for (case, has_synced, recovered, expected) in [
+            ("a journal", true, file(Some(1)), Some(true)),
+            ("a journal without syncs", false, file(Some(1)), Some(false)),
+            ("a mapped file", false, file(None), Some(false)),
+            ("a synced log", true, Some(Vec::new()), None),
+            ("a process id", false, file(Some(3)), None),
+            ("a file that is written through a mapping", true, file(Some(3)), Some(true)),
+            ("a node that can't restart", true, None, Some(true)),
+            ("the same without syncs", false, None, None),
+        ] {
+            let mut subject = Subject::default();
+            subject.add_restart(
+                "db",
+                &FileUse { has_synced, has_read: false, recovered },
+                Duration::from_secs(3),
+            );
+            assert_eq!(subject.durable_roles.get("db").copied(), expected, "{case}");
+        }
+        let mut subject = Subject::default();
+        subject.add_restart(
+            "db",
+            &FileUse { has_read: true, ..FileUse::default() },
+            Duration::ZERO,
+        );
+        assert_eq!(subject.durable_roles.get("db"), Some(&false), "a reader that can't restart");
+    }
+}

@@ -1,0 +1,55 @@
+//! What a system promises to survive, by its checker and its cluster file. A sweep adds no other
+//! fault of the network.
+
+use glomers_check::AvailabilityGoal;
+
+use crate::plan::settings::SettingKind;
+use crate::plan::{HostKind, Kind, Plan};
+use crate::workloads;
+
+/// Maelstrom never duplicates messages, so that fault must be named.
+const OF_MESSAGES: [&str; 5] = ["partition", "one-way", "loss", "reordering", "pause"];
+/// A test program has further default faults in every command.
+const OF_SERVICES: [&str; 2] = ["slow", "loss"];
+
+/// Whether the checker requires an order of all operations, which takes consensus or one primary.
+pub(super) fn is_consensus(plan: &Plan) -> bool {
+    let Ok(workload) = workloads::of(plan) else { return false };
+    let settings = workload.settings.iter().filter(|it| matches!(it.kind, SettingKind::Models));
+    let mut models = settings.flat_map(|it| plan.settings.models(it));
+    workload.checker.is_linear()
+        || matches!(workload.checker.name, "list-append" | "counter" | "comments")
+        || models.any(|it| it.implied().iter().any(|it| it.name() == "snapshot-isolation"))
+}
+
+/// The random faults that the system must survive even if no option names them.
+///
+/// Servers meet all that their cluster file allows. Nodes that only have to converge get none,
+/// because they may be written for a reliable network, as in challenge 3b.
+pub(super) fn default_faults(plan: &Plan) -> Vec<&'static str> {
+    let mut faults = match plan.host_kind() {
+        HostKind::Program if plan.nodes.len() < 2 || !is_consensus(plan) => return Vec::new(),
+        HostKind::ServersWithTest => OF_SERVICES.to_vec(),
+        _ => OF_MESSAGES.into_iter().chain(plan.has_tcp().then_some("reset")).collect(),
+    };
+    let hosts = plan.hosts();
+    faults.retain(|&fault| match fault {
+        // These act on the whole network.
+        "loss" | "reordering" => {
+            hosts.iter().all(|it| it.accepts(fault) || matches!(it.kind, Kind::Client { .. }))
+        }
+        "partition" | "one-way" => hosts.iter().filter(|it| it.accepts(fault)).count() > 1,
+        _ => is_accepted(plan, fault),
+    });
+    faults
+}
+
+/// Whether a fault may choose one of the hosts under test.
+pub(super) fn is_accepted(plan: &Plan, fault: &str) -> bool {
+    plan.hosts().iter().any(|host| !host.kind.is_driver() && host.accepts(fault))
+}
+
+/// Whether the verdict depends on metrics of the whole run, which further faults would spoil.
+pub(super) fn has_targets(plan: &Plan) -> bool {
+    plan.availability != AvailabilityGoal::None || !plan.expectations.is_empty()
+}

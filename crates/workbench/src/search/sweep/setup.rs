@@ -1,0 +1,133 @@
+//! What all strategies plan from, and the conditions that several of them have.
+
+use std::time::Duration;
+
+use glomers_world::{HAS_SUPERVISOR, LatencyDistribution};
+
+use super::limits::Limits;
+use super::probe::Subject;
+use super::probe::baseline::fit_to_test;
+use super::promise;
+use crate::plan::service::{Survey, TestRule};
+use crate::plan::{KillStorage, Plan, PlannedHost};
+use crate::run::nemeses::{ADVERSARY, KILL, OPERATOR, STALL};
+use crate::search::trial::{Action, Trial};
+
+/// After a planned outage, the recovery time grows by this much.
+const GRACE: Duration = Duration::from_secs(10);
+/// The mean pause between the operator commands of a planned run, and the length of their faults.
+const COMMAND_INTERVAL: Duration = Duration::from_millis(400);
+
+/// Why a strategy gets no seeds, as the report says it.
+pub(super) type Reason = String;
+
+/// The options of a sweep, and its system.
+#[derive(Debug)]
+pub(super) struct Setup {
+    pub(super) base: Plan,
+    pub(super) limits: Limits,
+    pub(super) subject: Subject,
+}
+
+impl Setup {
+    pub(super) fn new(mut base: Plan, limits: Limits, subject: Subject) -> Self {
+        if let Some(length) = subject.test_length {
+            fit_to_test(&mut base, length, &limits);
+            base.test_rules.insert(TestRule::Lenient);
+            base.test_rules.extend(subject.is_fragile.then_some(TestRule::Fragile));
+        }
+        base.durable_roles.clone_from(&subject.durable_roles);
+        base.load.has_probed_roles =
+            limits.adds_faults() && (subject.has_syncs || !subject.durable_roles.is_empty());
+        base.load.waits_for_recovery = !limits.fixes_recovery && !promise::has_targets(&base);
+        Self { base, limits, subject }
+    }
+
+    /// Whether a seed may have this fault.
+    pub(super) fn allows(&self, fault: &str) -> bool {
+        match self.limits.adds_faults() {
+            true => promise::is_accepted(&self.base, fault),
+            false => self.base.has_fault(fault),
+        }
+    }
+
+    /// The named or promised faults that have a schedule.
+    pub(super) fn random_faults(&self) -> Vec<&str> {
+        let mut faults = Vec::from_iter(self.base.nemesis.iter().map(String::as_str));
+        faults.retain(|name| ![ADVERSARY, OPERATOR, STALL].contains(name));
+        if self.limits.adds_faults() {
+            let promised = promise::default_faults(&self.base);
+            faults.extend(promised.into_iter().filter(|name| !self.base.has_fault(name)));
+        }
+        faults
+    }
+
+    /// Requires that seeds may differ in their faults.
+    pub(super) fn varies_faults(&self) -> Result<(), Reason> {
+        let varies = self.limits.swarm.faults || self.limits.adds_faults();
+        require(varies, "the options give every seed the same faults")
+    }
+
+    /// Requires that a seed may have one of these faults.
+    pub(super) fn allows_any(&self, faults: &[&str]) -> Result<(), Reason> {
+        self.varies_faults()?;
+        if faults.iter().any(|fault| self.allows(fault)) {
+            return Ok(());
+        }
+        unless_ruled_out(self.limits.faults_ruled_out_by.as_deref().or(Some("the key `faults`")))
+    }
+
+    /// Requires a node that keeps its state in files, and that may get one of these faults.
+    pub(super) fn has_files_for(&self, faults: &[&str]) -> Result<(), Reason> {
+        self.allows_any(faults)?;
+        unless_ruled_out(self.base.nemesis_script.as_ref().map(|_| "--nemesis-script"))?;
+        unless_ruled_out(promise::has_targets(&self.base).then_some("--expect or --availability"))?;
+        require(HAS_SUPERVISOR, "needs the `glomers` program on Linux")?;
+        require(promise::is_accepted(&self.base, KILL), "the key `faults` allows no restart")?;
+        require(!self.subject.durable_roles.is_empty(), "no node reads its files after a restart")
+    }
+
+    /// Requires a test program whose faults may be planned.
+    pub(super) fn survey(&self) -> Result<&Survey, Reason> {
+        // The constant keeps the planner out of the playground's download.
+        let survey = self.subject.survey.as_ref().filter(|_| HAS_SUPERVISOR);
+        if survey.is_none() && self.base.has_test() {
+            unless_ruled_out(self.limits.faults_ruled_out_by.as_deref())?;
+        }
+        survey.ok_or_else(|| "needs a cluster file with a [test]".to_owned())
+    }
+
+    /// Whether a planned kill of this host may lose its unsynced data.
+    pub(super) fn may_lose_power(&self, host: &PlannedHost) -> bool {
+        let keeps_all =
+            self.limits.fixes_storage && self.base.nemesis_kill_storage == KillStorage::Kept;
+        host.accepts(KILL) && !host.is_volatile && !keeps_all
+    }
+
+    /// The run of a trial, with what suits it where the options are open.
+    pub(super) fn plan_of(&self, trial: &Trial, seed: u64) -> Plan {
+        let (mut plan, limits) = (Plan { seed, ..trial.plan(&self.base) }, &self.limits);
+        if trial.unpowered().is_some() && !limits.fixes_storage {
+            plan.nemesis_kill_storage = KillStorage::UnsyncedLost;
+        }
+        match trial.action {
+            Action::Outage { .. } if !limits.fixes_recovery => plan.recovery += GRACE,
+            Action::Command { .. } if limits.swarm.faults => {
+                plan.nemesis_interval = COMMAND_INTERVAL;
+            }
+            Action::Overlap(_) if limits.swarm.latency => {
+                plan.latency.distribution = LatencyDistribution::Uniform;
+            }
+            _ => {}
+        }
+        plan
+    }
+}
+
+pub(super) fn require(holds: bool, otherwise: &str) -> Result<(), Reason> {
+    if holds { Ok(()) } else { Err(otherwise.to_owned()) }
+}
+
+pub(super) fn unless_ruled_out(option: Option<&str>) -> Result<(), Reason> {
+    option.map_or(Ok(()), |option| Err(format!("ruled out by {option}")))
+}

@@ -1,0 +1,63 @@
+//! The table of strategies. Each seed of a sweep belongs to one.
+
+mod adversary;
+mod commands;
+mod crashes;
+mod disk_errors;
+mod outages;
+mod overlap;
+mod points;
+mod random;
+mod stalls;
+
+use std::collections::BTreeMap;
+
+use super::setup::{Reason, Setup};
+use super::turn::{Draft, Turn};
+use crate::plan::service::Survey;
+use crate::search::trial::Trial;
+
+/// One way to look for bugs.
+#[derive(Debug)]
+pub struct Strategy {
+    /// Its name for `--strategy`, and in reports.
+    pub name: &'static str,
+    /// Its share of the seeds, relative to the other strategies that apply.
+    pub weight: usize,
+    /// What its seeds do, for the manual.
+    pub does: &'static str,
+    /// Its condition, for the manual.
+    pub needs: &'static str,
+    /// A seed is evidence only if it has one of these effects. If there are none, any will do.
+    effects: &'static [&'static str],
+    pub(super) applies: fn(&Setup) -> Result<(), Reason>,
+    /// Lists its planned runs for a service, the likeliest and cheapest first.
+    pub(super) trials: Option<fn(&Setup, &Survey) -> Vec<Trial>>,
+    pub(super) plan: fn(&Turn<'_>) -> Draft,
+}
+
+/// All strategies, in the order of their first seeds.
+pub static STRATEGIES: &[Strategy] = &[
+    points::STRATEGY,
+    outages::STRATEGY,
+    overlap::STRATEGY,
+    adversary::STRATEGY,
+    random::STRATEGY,
+    stalls::STRATEGY,
+    crashes::STRATEGY,
+    disk_errors::STRATEGY,
+    commands::STRATEGY,
+];
+
+/// The effect of a seed in which a test program ran beside itself.
+pub(super) const OVERLAP: &str = "overlap";
+
+impl Strategy {
+    /// Whether a seed with these effects has done what the strategy is for.
+    pub(super) fn has_struck(&self, effects: &BTreeMap<String, u64>) -> bool {
+        effects.keys().any(|name| match self.effects {
+            [] => name != OVERLAP,
+            own => own.contains(&name.as_str()),
+        })
+    }
+}

@@ -1,0 +1,81 @@
+//! The operator commands of a cluster file, with one kind of fault aimed into them.
+
+use super::Strategy;
+use crate::plan::PlannedHost;
+use crate::plan::service::Survey;
+use crate::run::nemeses::{AIMED_AT_COMMANDS, KILL, OPERATOR};
+use crate::search::sweep::promise::is_consensus;
+use crate::search::sweep::setup::{Reason, Setup, require, unless_ruled_out};
+use crate::search::sweep::turn::{Draft, Turn, describe_faults};
+use crate::search::trial::{Action, Outage, Trial};
+
+pub(super) const STRATEGY: Strategy = Strategy {
+    name: "commands",
+    weight: 4,
+    does: "runs operator commands, and aims kills, pauses and partitions into them",
+    needs: "a cluster file with `operator.NAME`",
+    effects: &[OPERATOR],
+    applies,
+    trials: Some(trials),
+    plan,
+};
+
+/// What happens to the host of an operator command. Kills have the most moments to choose from.
+const IN_COMMANDS: [Outage; 6] =
+    [Outage::Kill, Outage::Vanish, Outage::Isolate, Outage::Pause, Outage::Kill, Outage::Vanish];
+
+fn applies(setup: &Setup) -> Result<(), Reason> {
+    if setup.base.has_fault(OPERATOR) {
+        return setup.varies_faults();
+    }
+    require(setup.base.has_operator_commands(), "needs a cluster file with `operator.NAME`")?;
+    unless_ruled_out(setup.limits.commands_ruled_out_by.as_deref())
+}
+
+fn plan(turn: &Turn<'_>) -> Draft {
+    if !turn.trials.is_empty() {
+        return turn.next_trial();
+    }
+    let (setup, mut random) = (turn.setup, turn.stream("aimed faults"));
+    let is_useless = |fault| match fault {
+        KILL => setup.base.load.has_probed_roles && setup.subject.durable_roles.is_empty(),
+        _ => fault == "partition" && setup.base.nodes.len() == 1 && setup.limits.adds_faults(),
+    };
+    let mut faults = AIMED_AT_COMMANDS.to_vec();
+    faults.retain(|fault| setup.allows(fault) && !is_useless(*fault));
+    if turn.cycle(&[true, false]) && faults.contains(&KILL) {
+        faults = vec![KILL];
+    }
+    let fault = random.choose(&faults).copied();
+    let mut plan = turn.begin(fault.as_slice());
+    plan.load.only_command = random.chance(0.5).then(|| random.below(1 << 16) as usize);
+    plan.load.is_aimed = is_consensus(&plan);
+    plan.load.kills_only_durable = setup.limits.adds_faults();
+    if fault == Some(KILL) && random.chance(0.5) {
+        turn.cut_power(&mut plan);
+    }
+    let faults = fault.map(|_| describe_faults(&plan));
+    turn.add_commands(&mut plan);
+    let faults = faults.or_else(|| turn.add_some(&mut plan, setup.random_faults()));
+    turn.finish(plan, faults)
+}
+
+/// Each command gets one fault before any gets the next.
+fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
+    let (hosts, commands) =
+        (setup.base.hosts(), setup.base.operator_commands().unwrap_or_default());
+    let mut trials = Vec::new();
+    for fault in IN_COMMANDS {
+        for (index, command) in commands.iter().cloned().enumerate() {
+            let is_allowed = |host: &PlannedHost| match fault {
+                Outage::Vanish => setup.may_lose_power(host),
+                _ => host.accepts(fault.name()),
+            };
+            if hosts.iter().filter(|host| command.hosts.contains(&host.name)).any(is_allowed) {
+                let action = Action::Command { index, command, fault };
+                trials.push(Trial::new(action, None, survey.duration));
+            }
+        }
+    }
+    trials
+}

@@ -1,0 +1,110 @@
+//! Long faults of each role of a service.
+
+use std::time::Duration;
+
+use glomers_check::internal::CompactSort;
+use glomers_protocol::NodeId;
+
+use super::Strategy;
+use crate::plan::PlannedHost;
+use crate::plan::service::{Point, PointKind, Survey};
+use crate::search::sweep::setup::{Reason, Setup, require};
+use crate::search::sweep::turn::{Draft, Turn};
+use crate::search::trial::{self, Action, Outage, Trial};
+
+pub(super) const STRATEGY: Strategy = Strategy {
+    name: "outages",
+    weight: 10,
+    does: "keeps each role down, paused or isolated for up to 600 s",
+    needs: "a cluster file with a `[test]`",
+    effects: &[],
+    applies,
+    trials: Some(trials),
+    plan,
+};
+
+/// Retry budgets are invisible without faults. These outlast timeouts of 5 s, a minute, and most
+/// others.
+const SHORT: Duration = Duration::from_secs(8);
+const MEDIUM: Duration = Duration::from_secs(70);
+const LONG: Duration = Duration::from_secs(600);
+/// Each role gets the outages of one group before any gets the next.
+const OUTAGES: [&[(Outage, Duration)]; 3] = [
+    &[(Outage::Kill, SHORT), (Outage::Flap, Duration::from_secs(48)), (Outage::Pause, SHORT)],
+    &[
+        (Outage::Kill, MEDIUM),
+        (Outage::Pause, MEDIUM),
+        (Outage::Isolate, MEDIUM),
+        (Outage::Vanish, MEDIUM),
+    ],
+    &[(Outage::Kill, LONG), (Outage::Pause, LONG), (Outage::Isolate, LONG)],
+];
+
+fn applies(setup: &Setup) -> Result<(), Reason> {
+    require(!trials(setup, setup.survey()?).is_empty(), "ruled out by the key `faults`")
+}
+
+/// Repetitions begin at other requests, and leave out the longest outages, which are expensive.
+fn plan(turn: &Turn<'_>) -> Draft {
+    let (true, Ok(survey)) = (turn.is_repetition(), turn.setup.survey()) else {
+        return turn.next_trial();
+    };
+    let shorter = turn.trials.partition_point(|trial| trial.outage() != Some(LONG));
+    let mut draft = Turn { trials: &turn.trials[..shorter], ..*turn }.next_trial();
+    if let Draft::Planned(_, trial) = &mut draft
+        && let Action::Outage { hosts, .. } = &trial.action
+    {
+        trial.point = turn.stream("point").choose(&requests_of(survey, hosts)).copied().cloned();
+    }
+    draft
+}
+
+fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
+    let (plan, hosts, mut trials) = (&setup.base, setup.base.hosts(), Vec::new());
+    for (round, group) in OUTAGES.into_iter().enumerate() {
+        for role in hosts[..plan.nodes.len()].chunk_by(|one, other| one.role == other.role) {
+            let allowed = group.iter().filter(|(kind, _)| match kind {
+                Outage::Kill | Outage::Flap => role[0].accepts("kill"),
+                Outage::Pause => role[0].accepts("pause"),
+                Outage::Isolate => {
+                    role[0].accepts("partition") && !trial::peers(plan, &names(role)).is_empty()
+                }
+                Outage::Vanish => setup.may_lose_power(&role[0]),
+            });
+            trials.extend(allowed.map(|&it| outage(survey, role, it, round)));
+        }
+    }
+    trials
+}
+
+/// An outage that begins at one of a role's requests, and at another one in each round. Long kills
+/// and the longest outages affect all its hosts.
+fn outage(
+    survey: &Survey,
+    role: &[PlannedHost],
+    (kind, lasts): (Outage, Duration),
+    round: usize,
+) -> Trial {
+    let mut hosts = names(role);
+    let requests = requests_of(survey, &hosts);
+    let point = requests.get(round % requests.len().max(1)).copied();
+    if lasts != LONG && (kind, lasts) != (Outage::Kill, MEDIUM) {
+        hosts.retain(|host| point.is_none_or(|it| [&it.src, &it.dest].contains(&host)));
+        hosts.truncate(1);
+    }
+    Trial::new(Action::Outage { kind, hosts, lasts }, point, survey.duration)
+}
+
+fn names(hosts: &[PlannedHost]) -> Vec<NodeId> {
+    hosts.iter().map(|host| host.name.clone()).collect()
+}
+
+/// The requests that these hosts send or receive without faults, the most frequent first.
+fn requests_of<'a>(survey: &'a Survey, hosts: &[NodeId]) -> Vec<&'a Point> {
+    let requests =
+        survey.points.iter().filter(|it| it.kind != PointKind::Sync && it.after_kill_of.is_none());
+    let mut requests: Vec<_> =
+        requests.filter(|it| hosts.contains(&it.src) || hosts.contains(&it.dest)).collect();
+    requests.compact_sort_by_key(|it| usize::MAX - it.occurrences.len());
+    requests
+}

@@ -1,0 +1,22 @@
+//! Concurrent executions of a test program, without faults.
+
+use super::{OVERLAP, Strategy};
+use crate::plan::service::Survey;
+use crate::search::sweep::setup::Setup;
+use crate::search::trial::{Action, Trial};
+
+pub(super) const STRATEGY: Strategy = Strategy {
+    name: "overlap",
+    weight: 3,
+    does: "runs two to four executions of the test at once",
+    needs: "a `[test]` that passes beside itself",
+    effects: &[OVERLAP],
+    applies: |setup| setup.survey()?.no_overlap.clone().map_or(Ok(()), Err),
+    trials: Some(trials),
+    plan: |turn| turn.next_trial(),
+};
+
+fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
+    let counts = if setup.limits.swarm.clients { [2, 3, 4] } else { [setup.base.concurrency; 3] };
+    counts.map(|count| Trial::new(Action::Overlap(count), None, survey.duration)).into()
+}

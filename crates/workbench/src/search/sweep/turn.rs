@@ -1,0 +1,202 @@
+//! The steps with which a strategy plans one seed. They change only what the options leave open.
+
+use std::time::Duration;
+
+use glomers_node::Random;
+
+use super::limits::Swarm;
+use super::setup::Setup;
+use super::{promise, swarm};
+use crate::plan::span::Span;
+use crate::plan::{FaultScript, KillStorage, Plan};
+use crate::run::nemeses::{ADVERSARY, KILL, OPERATOR, STALL};
+use crate::run::registry::find_setting;
+use crate::search::trial::Trial;
+use crate::text::joined;
+
+/// The time limit of seed 0, if seeds grow. Every second seed adds a second.
+const FIRST_LENGTH_S: u64 = 10;
+/// The fraction of seeds that run operator commands beside the faults of another strategy.
+const WITH_COMMANDS: f64 = 1.0 / 3.0;
+/// The range of the mean pause between commands, which is also the mean length of their faults.
+const COMMAND_INTERVAL_MS: (u64, u64) = (300, 1_500);
+
+/// What reports call a kill that loses unsynced data.
+pub(super) const POWER_FAILURE: &str = "power failure";
+
+/// One seed of a strategy.
+pub(super) struct Turn<'a> {
+    pub(super) setup: &'a Setup,
+    pub(super) seed: u64,
+    /// How many earlier seeds the strategy has had.
+    pub(super) number: u64,
+    /// The strategy's list of planned runs.
+    pub(super) trials: &'a [Trial],
+}
+
+/// What a strategy has chosen for a seed.
+pub(super) enum Draft {
+    /// A plan with random faults, and its description.
+    Random(Box<Plan>, String),
+    /// A planned run, and its index in the strategy's list.
+    Planned(usize, Box<Trial>),
+}
+
+impl Turn<'_> {
+    /// Each choice has its own stream, so fixing one does not change the others.
+    pub(super) fn stream(&self, name: &str) -> Random {
+        swarm::stream(self.seed, name)
+    }
+
+    /// The item whose turn it is.
+    pub(super) fn cycle<T: Copy>(&self, items: &[T]) -> T {
+        items[(self.number % items.len() as u64) as usize]
+    }
+
+    /// Whether the strategy has run all its trials before.
+    pub(super) fn is_repetition(&self) -> bool {
+        self.number >= self.trials.len() as u64
+    }
+
+    /// The next planned run. Repetitions aim at other occurrences of its point.
+    pub(super) fn next_trial(&self) -> Draft {
+        let index = (self.number % self.trials.len() as u64) as usize;
+        let mut trial = self.trials[index].clone();
+        if self.is_repetition() {
+            trial.occurrence = self.stream("occurrence").below(1 << 16) as usize;
+        }
+        Draft::Planned(index, Box::new(trial))
+    }
+
+    /// The plan of the options, with these faults. Early seeds are short.
+    pub(super) fn begin(&self, faults: &[&str]) -> Plan {
+        let nemesis = faults.iter().map(|&name| name.to_owned()).collect();
+        let mut plan = Plan { seed: self.seed, nemesis, ..self.setup.base.clone() };
+        self.shorten(&mut plan, Duration::from_secs(FIRST_LENGTH_S + self.seed / 2));
+        plan
+    }
+
+    /// Lowers the time limit, unless an option depends on it.
+    pub(super) fn shorten(&self, plan: &mut Plan, length: Duration) {
+        let limits = &self.setup.limits;
+        let is_open = !limits.fixes_length
+            && limits.swarm.faults
+            && plan.nemesis_script.is_none()
+            && plan.operations.is_none()
+            && plan.nemesis_delay.is_zero()
+            && plan.liveness.is_zero()
+            && plan.rate_hz * FIRST_LENGTH_S as f64 >= 2.0 * swarm::MIN_OPERATIONS
+            && !plan.has_test()
+            && !promise::has_targets(plan);
+        if is_open {
+            plan.time_limit = plan.time_limit.min(length);
+        }
+    }
+
+    /// A random time in this range, of which the run has room for several.
+    pub(super) fn interval(&self, plan: &Plan, (min_ms, max_ms): (u64, u64)) -> Duration {
+        let interval_ms = min_ms + self.stream("interval").below(max_ms - min_ms);
+        Duration::from_millis(interval_ms).min(plan.time_limit / 4)
+    }
+
+    pub(super) fn set_interval(&self, plan: &mut Plan, interval: Duration) {
+        if self.setup.limits.swarm.faults {
+            plan.nemesis_interval = Duration::from_millis(interval.as_millis().max(1) as u64);
+        }
+    }
+
+    /// Adds some of these faults, at least one, with a random interval, and describes them.
+    pub(super) fn add_some(&self, plan: &mut Plan, mut faults: Vec<&str>) -> Option<String> {
+        let mut random = self.stream("faults");
+        let fallback = *random.choose(&faults)?;
+        faults.retain(|_| random.chance(0.5));
+        faults.extend(faults.is_empty().then_some(fallback));
+        plan.nemesis.extend(faults.iter().map(|&name| name.to_owned()));
+        let interval = plan.nemesis_interval.mul_f64(0.2 * 10_f64.powf(random.f64()));
+        self.set_interval(plan, interval.min(plan.time_limit / 4));
+        Some(format!("{} every {} s", faults.join(" and "), plan.nemesis_interval.as_secs_f64()))
+    }
+
+    /// Adds operator commands, at their own pace.
+    pub(super) fn add_commands(&self, plan: &mut Plan) {
+        plan.nemesis.push(OPERATOR.to_owned());
+        self.set_interval(plan, self.interval(plan, COMMAND_INTERVAL_MS));
+    }
+
+    /// Makes added kills lose unsynced data. They then spare the roles that never sync, and those
+    /// that are `volatile`.
+    pub(super) fn cut_power(&self, plan: &mut Plan) {
+        let (limits, hosts) = (&self.setup.limits, plan.hosts());
+        let mut volatile = hosts.iter().filter(|host| host.is_volatile && host.accepts(KILL));
+        let mut roles = plan.durable_roles.clone();
+        roles.retain(|role, syncs| *syncs && volatile.clone().all(|host| host.role != *role));
+        let is_promised =
+            if plan.load.has_probed_roles { !roles.is_empty() } else { volatile.next().is_none() };
+        if limits.fixes_storage || !limits.adds_faults() || !is_promised {
+            return;
+        }
+        // These seeds are about disks, so a test learns in the end that its connections are gone.
+        if plan.has_test() {
+            let victims = hosts.iter().filter(|host| roles.contains_key(&host.role));
+            let end = Span(plan.time_limit.saturating_sub(Duration::from_nanos(1)));
+            let script = format!("at {end} reset {}", joined(victims.map(|it| &it.name), ", "));
+            plan.nemesis_script = Some(FaultScript::new(script));
+        }
+        (plan.nemesis_kill_storage, plan.durable_roles) = (KillStorage::UnsyncedLost, roles);
+    }
+
+    /// Runs a test program beside itself, if it can. For a test that does not retry, it would not
+    /// be known which execution a failed request belongs to.
+    pub(super) fn overlap(&self, plan: &mut Plan) {
+        let Setup { limits, subject, .. } = self.setup;
+        let can_overlap = self.setup.survey().is_ok_and(|survey| survey.no_overlap.is_none());
+        if can_overlap && !subject.is_fragile && limits.swarm.clients {
+            plan.concurrency = 2;
+            plan.rate_hz *= if limits.swarm.rate { 2.0 } else { 1.0 };
+        }
+    }
+
+    /// Varies the load of a plan whose faults are chosen, and adds commands to some plans.
+    pub(super) fn finish(&self, mut plan: Plan, faults: impl IntoIterator<Item = String>) -> Draft {
+        let Setup { base, limits, .. } = self.setup;
+        // The kills of a crash test must not wait for commands.
+        let is_mixed = limits.commands_ruled_out_by.is_none()
+            && !plan.load.is_crash_test
+            && self.stream("operator").chance(WITH_COMMANDS)
+            && base.has_operator_commands();
+        if (is_mixed || base.has_fault(OPERATOR)) && !plan.has_fault(OPERATOR) {
+            match plan.nemesis.iter().all(|name| name == ADVERSARY || name == STALL) {
+                true => self.add_commands(&mut plan),
+                false => plan.nemesis.push(OPERATOR.to_owned()),
+            }
+        }
+        // The options of faults that are off would be rejected.
+        let is_off = |it: &str| find_setting(it, base).is_ok() && find_setting(it, &plan).is_err();
+        plan.settings = plan.settings.clone().without(is_off);
+        let mut choices = swarm::vary_load(&mut plan, limits);
+        choices.extend(faults);
+        if limits.swarm != Swarm::NONE {
+            plan.fail_fast = true;
+            plan.has_stalest_reads = self.cycle(&[true, false]) && !plan.host_kind().has_servers();
+            let others = [
+                (plan.has_fault(OPERATOR), "operator commands"),
+                (plan.has_fault(STALL), "stalls of threads"),
+            ];
+            choices.extend(others.into_iter().filter(|it| it.0).map(|it| it.1.to_owned()));
+        }
+        Draft::Random(Box::new(plan), choices.join(", "))
+    }
+}
+
+/// What the report calls a fault of this plan.
+pub(super) fn fault_name<'a>(plan: &Plan, name: &'a str) -> &'a str {
+    match (name, plan.nemesis_kill_storage) {
+        (KILL, KillStorage::UnsyncedLost | KillStorage::Torn) => POWER_FAILURE,
+        _ => name,
+    }
+}
+
+/// The random faults of a plan.
+pub(super) fn describe_faults(plan: &Plan) -> String {
+    joined(plan.nemesis.iter().map(|name| fault_name(plan, name)), " and ")
+}
