@@ -18,6 +18,10 @@ import time
 BUG, MODE = sys.argv[1:]
 
 
+def encode(value):
+    return json.dumps(value).encode() + b"\n"
+
+
 class Store:
     def __init__(self):
         self.lock, self.values = threading.Lock(), {}
@@ -30,7 +34,7 @@ class Store:
 
     def append(self, values):
         for bug, call in [
-            ("ignores-write-errors", lambda: os.write(self.journal, json.dumps(values).encode() + b"\n")),
+            ("ignores-write-errors", lambda: os.write(self.journal, encode(values))),
             ("ignores-sync-errors", lambda: os.fsync(self.journal)),
         ]:
             try:
@@ -75,7 +79,7 @@ def node():
     store, waiting, cache, ids = Store(), {}, {}, itertools.count(time.time_ns() // 1000)
 
     def send(src, dest, body):
-        os.write(1, json.dumps({"src": src, "dest": dest, "body": body}).encode() + b"\n")
+        os.write(1, encode({"src": src, "dest": dest, "body": body}))
 
     def forward(src, request):
         replies = waiting[number := next(ids)] = queue.SimpleQueue()
@@ -112,8 +116,8 @@ def serve():
             try:
                 with listener.accept()[0] as peer:
                     peer.settimeout(1)
-                    if line := peer.recv(999):
-                        peer.sendall(json.dumps(store.apply(json.loads(line))).encode())
+                    if (line := peer.makefile().readline()).endswith("\n"):
+                        peer.sendall(encode(store.apply(json.loads(line))))
                         peer.recv(1)
             except OSError as error:
                 if BUG == "dies-of-resets" and isinstance(error, ConnectionError):
@@ -127,8 +131,8 @@ def ask(**request):
     while True:
         try:
             with socket.create_connection(("db", 7000), timeout=1) as server:
-                server.sendall(json.dumps(request).encode())
-                return json.loads(server.recv(999))
+                server.sendall(encode(request))
+                return json.loads(server.makefile().readline())
         except (OSError, ValueError):
             time.sleep(0.5)
 

@@ -78,5 +78,5 @@ fn a_node_with_a_thread_per_request_is_stalled() {
     compile(sandbox.path(), "cc -g -w -pthread -o node node.c");
     let sweep = "sweep -w unique-ids --node-count 1 --time-limit 3 --bin ./node --stop-at-first";
     sandbox.glomers(format!("{sweep} --seeds 0..20 -- unlocked")).expect_code(1);
-    sandbox.glomers(format!("{sweep} --seeds 0..2")).expect_code(0).expect_said(&["stalled a"]);
+    sandbox.glomers(format!("{sweep} --seeds 0..2")).expect_code(0).expect_said(&["1  stall "]);
 }

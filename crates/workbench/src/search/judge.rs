@@ -56,7 +56,7 @@ pub(crate) enum Ruling {
     Stands,
     /// The first run ended too soon, so the longer one has the verdict.
     Waited,
-    /// The seed runs again, and is judged anew.
+    /// The seed is run and judged again.
     Again(Change),
 }
 

@@ -149,6 +149,9 @@ impl SweepArguments {
             Some(subject) => subject,
             None => match self.probe(&plan, &limits, &settings) {
                 Ok(subject) => subject,
+                Err(ProbeError::Execute(ExecuteError::Canceled)) => {
+                    return self.report_no_seeds(&plan);
+                }
                 Err(error) => return baseline::report(error, &settings, self.format),
             },
         };

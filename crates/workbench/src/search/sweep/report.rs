@@ -269,8 +269,8 @@ impl Report {
         let mut late = self.results.iter().filter(|run| run.recovered_slowly);
         let first = late.next()?.seed;
         Some(format!(
-            "In {}, such as seed {first}, the nodes caught up only when given {} s or more. To make \
-             that a failure, set --recovery-time.\n",
+            "In {}, such as seed {first}, the nodes caught up only when given {} s or more. To \
+             make that a failure, set --recovery-time.\n",
             count(1 + late.count() as u64, "seed"),
             LONG_RECOVERY.as_secs()
         ))

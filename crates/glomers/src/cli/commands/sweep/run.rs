@@ -5,7 +5,9 @@ use std::ops::ControlFlow;
 use std::time::Duration;
 
 use glomers_protocol::text::escape;
-use glomers_workbench::internal::Campaign;
+use glomers_workbench::executor::ExecuteError;
+use glomers_workbench::internal::{Campaign, Roster};
+use glomers_workbench::plan::Plan;
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::sweep::{Results, SeedResult, Verdict};
 use glomers_workbench::verdict::Failure;
@@ -152,5 +154,16 @@ impl SweepArguments {
         summary.publish(self.format)?;
         executor.check()?;
         Ok(ExitStatus::of(summary.validity))
+    }
+
+    /// Ends a sweep whose probe was interrupted.
+    pub(super) fn report_no_seeds(&self, plan: &Plan) -> Result<ExitStatus, CliError> {
+        output::note("The sweep was interrupted.");
+        if !self.is_endless() {
+            let report = Results::default().report().with_skipped(total(&[self.seeds_of_shard()?]));
+            Summary::of_sweep(&plan.workload, &self.seeds, &report, Roster::default(), 0)
+                .publish(self.format)?;
+        }
+        Err(ExecuteError::Canceled.into())
     }
 }

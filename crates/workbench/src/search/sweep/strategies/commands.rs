@@ -43,12 +43,13 @@ fn plan(turn: &Turn<'_>) -> Draft {
     };
     let mut faults = AIMED_AT_COMMANDS.to_vec();
     faults.retain(|fault| setup.allows(fault) && !is_useless(*fault));
-    if turn.cycle(&[true, false]) && faults.contains(&KILL) {
-        faults = vec![KILL];
-    }
-    let fault = random.choose(&faults).copied();
+    faults.extend(faults.contains(&KILL).then_some(KILL));
+    // A round has all commands together, and then each alone. Each round shifts the faults by one.
+    let choices = 1 + setup.base.operator_commands().map_or(0, |commands| commands.len());
+    let (round, choice) = (turn.number as usize / choices, turn.number as usize % choices);
+    let fault = (round + choice).checked_rem(faults.len()).map(|index| faults[index]);
     let mut plan = turn.begin(fault.as_slice());
-    plan.load.only_command = random.chance(0.5).then(|| random.below(1 << 16) as usize);
+    plan.load.only_command = choice.checked_sub(1);
     plan.load.is_aimed = is_consensus(&plan);
     plan.load.kills_only_durable = setup.limits.adds_faults();
     if fault == Some(KILL) && random.chance(0.5) {
