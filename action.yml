@@ -70,7 +70,7 @@ runs:
         eval "glomers $ARGUMENTS"
 
     # Exclude the store's links, which would be followed and duplicate their runs, and the captured
-    # traffic, which may hold passwords.
+    # traffic, which may hold passwords. `run.json` has the repository's cluster file, for replays.
     - name: Upload the runs
       if: failure() && steps.run.outcome == 'failure'
       uses: actions/upload-artifact@v7

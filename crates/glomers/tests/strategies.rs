@@ -72,7 +72,7 @@ fn of_servers_with_a_client() {
         let run = |mode| format!("'./registers {bug} {mode} {{node}}'");
         let [serve, compact, client] = ["serve", "compact", "client"].map(run);
         let file = format!(
-            "version = 3\n[host.db]\ncount = 2\nrun = {serve}\nready.port = 7000\n\
+            "version = 4\n[host.db]\ncount = 2\nrun = {serve}\nready.port = 7000\n\
              operator.compact = {compact}\n[client]\nrun = {client}"
         );
         sandbox.write("cluster.toml", file);
@@ -95,7 +95,7 @@ fn of_a_service_with_a_test() {
         let run = |mode| format!("'python3 -S {{here}}/registers.py {bug} {mode}'");
         let [serve, compact, test] = ["serve", "compact", "test"].map(run);
         let file = format!(
-            "version = 3\n[host.db]\nrun = {serve}\nready.port = 7000\n\
+            "version = 4\n[host.db]\nrun = {serve}\nready.port = 7000\n\
              operator.compact = {compact}\n[test]\nrun = {test}"
         );
         sandbox.write("cluster.toml", file);

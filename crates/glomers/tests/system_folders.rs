@@ -64,7 +64,7 @@ fn abstract_sockets_and_locks_are_private_since_version_3() {
     let host = format!("count = 2\nrun = '{run}'\nready.log = 'serving'");
     test(&sandbox, 3, &host, "--nemesis none").expect_code(0);
     let older = test(&sandbox, 2, &host, "--nemesis none");
-    older.expect_code(2).expect_said(&["status 2", "`version = 3`"]);
+    older.expect_code(2).expect_said(&["status 2", "`version = 4`"]);
 }
 
 #[test]

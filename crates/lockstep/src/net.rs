@@ -53,6 +53,7 @@ pub struct Network {
     pub(crate) hosts: Vec<(String, Ipv4Addr)>,
     pub(crate) is_container: bool,
     pub(crate) forwards_localhost: bool,
+    pub(crate) asks_name_server: bool,
 }
 
 impl Network {
@@ -65,6 +66,7 @@ impl Network {
             hosts: Vec::new(),
             is_container: false,
             forwards_localhost: false,
+            asks_name_server: false,
         }
     }
 

@@ -121,7 +121,13 @@ pub enum Notice {
         /// The system call, and in parentheses what it would have changed.
         name: String,
     },
-    /// The program read and changed a file that is not its own, and that it did not create.
+    /// The program saw a file outside its own folders that a replica of it has changed.
+    SharedState {
+        /// The file.
+        path: String,
+    },
+    /// The program saw a file outside its own folders that it or another run has changed, and that
+    /// it did not create.
     EarlierState {
         /// The file.
         path: String,
@@ -196,6 +202,7 @@ impl Notice {
             | Notice::OpenedNetworkSocket
             | Notice::DrawnAddresses
             | Notice::SmallPipe
+            | Notice::SharedState { .. }
             | Notice::EarlierState { .. } => Impact::Repeatability,
             Notice::IgnoredStopSignal
             | Notice::ForeignCall
@@ -309,8 +316,13 @@ impl fmt::Display for Notice {
             ),
             Notice::EarlierState { path } => write!(
                 formatter,
-                "it read and changed {path}, which is outside its directory and which it did not \
-                 create, so the run may depend on earlier runs"
+                "it read {path}, which is outside its directory and which runs change, so the run \
+                 may depend on earlier runs"
+            ),
+            Notice::SharedState { path } => write!(
+                formatter,
+                "it read {path}, which is outside its directory and which another node has \
+                 changed, so the nodes shared data without the network"
             ),
             Notice::DataOutside { path } => write!(
                 formatter,

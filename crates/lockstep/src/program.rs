@@ -40,6 +40,8 @@ pub struct Program {
     pub(crate) machine: Option<Machine>,
     pub(crate) stalling: Stalling,
     pub(crate) is_launcher: bool,
+    /// See [`refined`](crate::internal::refined).
+    pub(crate) is_refined: bool,
 }
 
 impl Program {
@@ -71,6 +73,7 @@ impl Program {
             machine: None,
             stalling: Stalling::Nowhere,
             is_launcher: false,
+            is_refined: false,
         }
     }
 

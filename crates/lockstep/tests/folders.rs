@@ -1,13 +1,14 @@
 //! A machine's own system folders behave like the real ones, which stay as they are.
 
 use std::fs;
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{MetadataExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
 use glomers_lockstep::internal::folders::{Folders, SystemFolders};
 use glomers_lockstep::{Machine, Notice, Output, Process, Program};
+use rustix::fs::{XattrFlags, getxattr, setxattr};
 use tempfile::TempDir;
 
 use crate::requirements::ran_in_own_process;
@@ -189,6 +190,20 @@ fn a_reader_of_an_original_that_is_then_changed_is_a_limit() {
         assert_eq!(Host::new().shell("cat f; echo more >>f; exec 3<a/f; rm a/f").notices, []);
         let notices = Host::new().shell("exec 3<f; echo more >>f").notices;
         assert!(matches!(notices[..], [Notice::WrongResult { .. }]), "{notices:?}");
+    });
+}
+
+#[test]
+fn a_copy_keeps_holes_and_extended_attributes() {
+    within_limit(|| {
+        let host = Host::new();
+        let original = host.folder.path().join("base/sparse");
+        fs::File::create(&original).unwrap().set_len(2 << 30).unwrap();
+        let has_attributes = setxattr(&original, "user.a", b"1", XattrFlags::empty()).is_ok();
+        assert_eq!(host.shell("echo end >>sparse; tail -c 4 sparse").stdout, "end\n");
+        let copy = host.scratch.path().join(format!("files/root{}", original.display()));
+        assert!(copy.metadata().unwrap().blocks() < 1000);
+        assert_eq!(getxattr(&copy, "user.a", &mut [0; 1]).is_ok(), has_attributes);
     });
 }
 

@@ -3,6 +3,7 @@
 pub use crate::plan::service::{Survey, TestRule};
 pub use crate::run::account::{Account, CommandTally};
 pub use crate::run::nemeses::script::length::fit_time_limit;
+pub use crate::run::servers::folders::VOLUMES;
 pub use crate::search::experiment::run_experiment_with;
 pub use crate::search::sweep::campaign::Campaign;
 pub use crate::search::sweep::coverage::{PlanCoverage, ServiceResult};
@@ -19,6 +20,11 @@ pub use crate::verdict::effects::Untested;
 pub use crate::verdict::facts::{Check, End, Facts, Part, Policy};
 pub use crate::verdict::failure::failed_test;
 pub use crate::verdict::results::{Entry, render};
+
+/// Whether the text of the plan's cluster file has credentials in a key `env`.
+pub fn has_secrets(plan: &crate::plan::Plan) -> bool {
+    plan.cluster.as_ref().is_some_and(|file| crate::run::servers::has_secrets(file, &plan.nodes))
+}
 
 /// The timeline of a run.
 pub mod rows {

@@ -259,7 +259,10 @@ impl Plan {
     ///   `liveness` also ends a script, and a random kill may wait for a call. The adversary slows
     ///   links gradually, and a quiet end of `lin-kv` reads every key. It also marks the plans
     ///   whose power failures keep changes of names in their order.
-    pub const REVISION: u32 = 5;
+    /// - 6: successive reads of a fine clock differ, Python finds all its bytecode, a long wait
+    ///   holds its files open, and the credentials of a cluster file are masked in all output.
+    ///   A host that keeps crashing during a planned outage restarts less and less often.
+    pub const REVISION: u32 = 6;
 
     /// The default plan of `glomers test -w <workload>`: five nodes with one client each, and five
     /// operations per second for a minute.

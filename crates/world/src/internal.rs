@@ -2,14 +2,19 @@
 
 mod in_process;
 
-pub use glomers_lockstep::internal::{data_files, folders, plain_path, stalls, used_files};
+pub use glomers_lockstep::internal::{
+    data_files, folders, neighbors, plain_path, stalls, used_files,
+};
 use glomers_lockstep::{Process, Program, StartError};
 
 pub use self::in_process::{BAD_ARGUMENTS, InProcess};
+pub use crate::lockstep::Surroundings;
 pub use crate::machine::temporary_files;
 pub use crate::node_files::{LOSS_PREFIX, SanitizerReport};
+pub use crate::preparation::shim::behind_shim;
 pub use crate::records::Payload;
-pub use crate::world::hardware::recovered_files;
+pub use crate::secrets::Secrets;
+pub use crate::world::hardware::{recovered_files, surroundings};
 
 /// Whether this system supports and permits virtual time. Starts a process, but does not run it.
 pub fn has_virtual_time() -> bool {

@@ -103,6 +103,7 @@ mod properties;
 mod records;
 mod released;
 mod schedule;
+mod secrets;
 pub mod services;
 mod states;
 mod stuck_thread;

@@ -1,14 +1,18 @@
 //! A real program under virtual time. It runs only during the world's steps.
 
 use std::ffi::OsString;
+use std::net::Ipv4Addr;
 use std::path::{self, Path, PathBuf};
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 use std::{env, io, mem};
 
+use glomers_lockstep::internal::folders::Folders;
+use glomers_lockstep::internal::neighbors::Neighbors;
+use glomers_lockstep::internal::refined;
 use glomers_lockstep::internal::stalls::Stalling;
 use glomers_lockstep::net::Network;
-use glomers_lockstep::{Activity, Impact, Output, Process, Program, StartError, StepError};
+use glomers_lockstep::{Activity, Impact, Notice, Output, Process, Program, StartError, StepError};
 use glomers_node::sans_io::Report;
 use glomers_node::{CrashLoss, NodeId, Time};
 
@@ -21,6 +25,7 @@ use crate::preparation::{
     DATA_VARIABLE, Prepared, SEED_VARIABLE, explain, interpreter_behind_shim, prepare,
 };
 use crate::program::{ExitStatus, HostSpec, SpawnError, StepOutcome, SteppedProgram};
+use crate::secrets::Secrets;
 use crate::stuck_thread::StuckThread;
 use crate::violation::ViolationKind;
 
@@ -68,6 +73,7 @@ struct Lockstep {
     cpu_limit: Duration,
     log: VirtualLog,
     purpose: Purpose,
+    secrets: Secrets,
     /// After a step, `stderr` holds everything that the program logged in it.
     output: Output,
     /// How many of its notices have been taken.
@@ -122,6 +128,20 @@ pub(crate) enum Purpose {
     Test,
 }
 
+/// What the programs of a run have in common.
+#[derive(Debug, Clone, Default)]
+pub struct Surroundings {
+    /// Whether they are [`refined`], and their output is masked. An older recording would
+    /// take another course.
+    pub is_refined: bool,
+    /// `None` if later runs are meant to see the files that they change.
+    pub neighbors: Option<Neighbors>,
+    /// The credentials in their environment.
+    pub secrets: Secrets,
+    /// Further names of machines. A name may have several addresses.
+    pub aliases: Vec<(String, Ipv4Addr)>,
+}
+
 /// How a program is started.
 pub(crate) struct Launch {
     /// Determines its thread schedule and its random numbers.
@@ -130,6 +150,7 @@ pub(crate) struct Launch {
     pub(crate) node_seed: u64,
     pub(crate) kill_loss: CrashLoss,
     pub(crate) machine: MachineModel,
+    pub(crate) surroundings: Surroundings,
     pub(crate) stalling: Stalling,
     /// The time of its first step.
     pub(crate) starts_at: Time,
@@ -155,12 +176,13 @@ pub(crate) fn start_in_lockstep(
         seed, node_seed, kill_loss, starts_at, clock_offset_ns, limits, interrupt, ..
     } = *launch;
     let Prepared { program: path, log, assertions } = prepare(node, spec, limits)?;
+    let Surroundings { is_refined, neighbors, secrets, aliases } = launch.surroundings.clone();
     let is_private = launch.machine.is_private();
     // Without the shim's processes, a program gets other ids and random numbers, so the shared
     // machine keeps them. A host's own variables may select another interpreter.
     let interpreter = env::var_os("PATH")
         .filter(|_| is_private && variables.is_empty())
-        .and_then(|search| interpreter_behind_shim(&path, &search));
+        .and_then(|search| interpreter_behind_shim(&path, &search, is_refined));
     let defaults = match interpreter {
         Some(interpreter) => Program::new(interpreter).argument(&path),
         None => Program::new(&path),
@@ -176,7 +198,7 @@ pub(crate) fn start_in_lockstep(
         defaults,
         &spec.directory,
         launch.machine,
-        folders.clone(),
+        Folders { neighbors, ..folders.clone() },
         keeps_synced,
     )
     .arguments(&spec.arguments)
@@ -219,12 +241,14 @@ pub(crate) fn start_in_lockstep(
         program = program.variable(name, value);
     }
     if let Some(network) = &launch.network {
+        let network = aliases.into_iter().fold(network.clone(), |all, it| all.host(it.0, it.1));
         // Servers that were built with Go 1.19 or older read the time-stamp counter.
-        program = program.network(network.clone()).virtual_counter(true);
+        program = program.network(network).virtual_counter(true);
     }
     if let Some(interrupt) = interrupt {
         program = program.interrupt(interrupt);
     }
+    let program = if is_refined { refined(program) } else { program };
     let process = Process::start(&program).map_err(|source| match source {
         StartError::Exec { error, .. } => explain(node, &path, &spec.directory, error),
         source => SpawnError::Lockstep { node: node.clone(), source: Box::new(source) },
@@ -240,6 +264,7 @@ pub(crate) fn start_in_lockstep(
         cpu_limit: limits.cpu_time,
         log: VirtualLog::of(log, spec.log_file.clone()),
         purpose: launch.purpose,
+        secrets: if is_refined { secrets } else { Secrets::default() },
         output: Output::default(),
         taken_notices: 0,
         idle: launch.network.is_none().then(|| IdleMeter {
@@ -271,9 +296,25 @@ impl Lockstep {
         let notices = self.process.notices();
         let new = &notices[mem::replace(&mut self.taken_notices, notices.len())..];
         let limit = |notice| {
-            ModelLimit::new(self.node.clone(), now, Deviation::of(notice), notice.to_string())
+            ModelLimit::new(self.node.clone(), now, Deviation::of(notice), self.describe(notice))
         };
         new.iter().map(limit).collect()
+    }
+
+    /// A notice about shared files also says how to end the sharing.
+    fn describe(&self, notice: &Notice) -> String {
+        use Notice::{DataOutside, EarlierState, SharedState};
+        match (notice, self.purpose) {
+            (EarlierState { .. } | SharedState { .. }, Purpose::Node) => {
+                format!("{notice}; keep its files in {DATA_VARIABLE}")
+            }
+            (EarlierState { .. } | SharedState { .. } | DataOutside { .. }, purpose)
+                if purpose != Purpose::Node =>
+            {
+                format!("{notice}. With `version = 4`, all that a host writes is its own")
+            }
+            _ => notice.to_string(),
+        }
     }
 
     /// Adds the reason why a step has failed to its outcome.
@@ -319,6 +360,8 @@ impl SteppedProgram for Lockstep {
         self.output.clear();
         mem::swap(&mut self.output.stdout, stdout);
         let result = self.process.step(self.own_time_ns(now), input, &mut self.output);
+        self.secrets.mask(&mut self.output.stdout);
+        self.secrets.mask(&mut self.output.stderr);
         mem::swap(&mut self.output.stdout, stdout);
         let has_messages = self.purpose != Purpose::Machine;
         if !has_messages {
@@ -402,7 +445,7 @@ impl SteppedProgram for Lockstep {
         }
         self.process.lose_power(self.kill_loss == CrashLoss::Torn)?;
         let doubt = self.process.notices().iter().find(|it| it.impact() == Impact::Durability);
-        doubt.map_or(Ok(()), |notice| Err(io::Error::other(notice.to_string())))
+        doubt.map_or(Ok(()), |notice| Err(io::Error::other(self.describe(notice))))
     }
 
     fn kill_at(&mut self, now: Time) -> io::Result<()> {

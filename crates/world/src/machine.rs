@@ -87,7 +87,7 @@ pub(crate) fn configure(
     }
     folders.system = (model == MachineModel::Container).then(|| {
         let mut system = folders.system.take().unwrap_or_default();
-        system.shared.extend(env::var_os("HOME").map(PathBuf::from));
+        system.shared.extend(env::var_os("HOME").filter(|_| !system.copies_all).map(PathBuf::from));
         system
     });
     let mut machine = Machine::new(beside(directory, ".machine"))

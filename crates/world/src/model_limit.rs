@@ -46,7 +46,8 @@ pub enum Deviation {
     BlockedThread,
     /// The simulated network did not carry some traffic.
     LostTraffic,
-    /// After a power failure, the files may not be those that a disk would have kept.
+    /// The files may not be those that the host's own disk would have: after a power failure, or
+    /// because a replica has changed them.
     WrongFiles,
     /// The program could not be run any further, and was killed.
     Killed,
@@ -81,6 +82,7 @@ impl Deviation {
             // The files are right until the power fails, which is a limit of its own.
             (Impact::None | Impact::Durability, _) => Self::None,
             (_, Notice::EarlierState { .. }) => Self::StaleFiles,
+            (_, Notice::SharedState { .. }) => Self::WrongFiles,
             (Impact::Correctness, _) => Self::WrongResult,
             (Impact::Repeatability, _) => Self::Unrepeatable,
             (_, Notice::Preempted { .. }) => Self::Preemption,

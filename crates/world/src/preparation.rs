@@ -3,7 +3,7 @@
 
 #[cfg_attr(not(unix), path = "preparation/no_explanation.rs")]
 mod explanation;
-mod shim;
+pub(crate) mod shim;
 
 use std::fs::{self, File};
 use std::io::Read;

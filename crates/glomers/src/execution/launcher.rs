@@ -16,7 +16,6 @@ use std::io::{self, Read};
 use std::os::fd::AsFd;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::ExitStatusExt;
-use std::path::Path;
 use std::process::{ExitStatus, exit};
 use std::time::Duration;
 
@@ -26,7 +25,7 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use signal_hook::consts::SIGCHLD;
 use signal_hook::low_level;
 
-use self::process::{Process, announce, change_owner, log};
+use self::process::{Process, announce, log};
 use self::tasks::Tasks;
 use super::virtual_run::LAUNCHER_COMMAND;
 
@@ -63,9 +62,6 @@ fn supervise(commands: Vec<ServerCommand>) -> io::Result<ExitStatus> {
     let (mut signals, handler) = UnixStream::pair()?;
     low_level::pipe::register(SIGCHLD, handler)?;
     let is_root = rustix::process::geteuid().is_root();
-    if is_root && commands.iter().any(|command| command.is_unprivileged) {
-        change_owner(Path::new("."))?;
-    }
     let (tasks, commands) = commands.into_iter().partition(|command| command.timeout.is_some());
     let (mut tasks, mut servers) = (Tasks::new(tasks, is_root)?, Vec::new());
     for command in commands {

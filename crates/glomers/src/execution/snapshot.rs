@@ -6,8 +6,9 @@ use std::{fs, io};
 
 use glomers_check::{Mode, Operation};
 use glomers_node::Time;
+use glomers_workbench::internal::VOLUMES;
 use glomers_workbench::run::{CheckedPlan, Ending, Event, Observer, RunError, Runner};
-use glomers_world::internal::folders::ROOT;
+use glomers_world::internal::folders::{ROOT, TMP};
 use glomers_world::internal::temporary_files;
 use glomers_world::{ClockKind, Journal, World};
 
@@ -56,8 +57,9 @@ impl Snapshot {
         })
     }
 
-    /// Copies each host's directory to `target/HOST`, its own files in the system's folders to
-    /// `target/HOST.root`, and its log to `target/HOST.log`. Returns the names of the hosts.
+    /// Copies each host's directory to `target/HOST`, its own files in other folders to
+    /// `target/HOST.root`, its log to `target/HOST.log`, and the volumes beside them.
+    /// Returns the names of the hosts.
     pub(crate) fn save(self, target: &Path) -> io::Result<Vec<String>> {
         let mut hosts = Vec::new();
         for log in fs::read_dir(self.logs.path())? {
@@ -67,13 +69,13 @@ impl Snapshot {
                 (0..).map(|disk| virtual_run::node_directory(self.files.path(), &node, disk));
             if let Some(latest) = disks.take_while(|disk| disk.exists()).last() {
                 copy(&latest, &target.join(&host))?;
-                let system = temporary_files(&latest).join(ROOT);
-                if fs::read_dir(&system).is_ok_and(|mut entries| entries.next().is_some()) {
-                    copy(&system, &target.join(format!("{host}.{ROOT}")))?;
-                }
+                let (own, root) = (temporary_files(&latest), target.join(format!("{host}.{ROOT}")));
+                copy_unless_empty(&own.join(ROOT), &root)?;
+                copy_unless_empty(&own.join(TMP), &root.join(TMP))?;
                 hosts.push(host);
             }
         }
+        copy_unless_empty(&self.files.path().join(VOLUMES), &target.join(VOLUMES))?;
         drop(self.world);
         for host in &hosts {
             timeline::restamp(&self.logs.path().join(format!("{host}.log")), self.origin)?;
@@ -82,6 +84,14 @@ impl Snapshot {
         hosts.sort();
         Ok(hosts)
     }
+}
+
+fn copy_unless_empty(source: &Path, target: &Path) -> io::Result<()> {
+    let has_entries = fs::read_dir(source).is_ok_and(|mut entries| entries.next().is_some());
+    if !has_entries || source.is_symlink() || target.is_symlink() {
+        return Ok(());
+    }
+    fs::create_dir_all(target).and_then(|()| copy_entries(source, target))
 }
 
 /// Copies a file, a link or a directory with its permissions. Sockets and pipes are skipped.

@@ -98,10 +98,13 @@ impl<W: Write> Writer<'_, W> {
     /// operations.
     fn run_span(&mut self, run: &RunFile, directory: &Path) -> io::Result<()> {
         let nodes = reading::recorded_nodes(directory);
+        // Checkers need only the hosts, and the text may have credentials.
+        let mut plan = run.plan.clone();
+        plan.cluster.iter_mut().for_each(|file| file.text.clear());
         let mut attributes = vec![
             (WORKLOAD, run.plan.workload.clone()),
             (SEED, run.plan.seed.to_string()),
-            (PLAN, serde_json::to_string(&run.plan)?),
+            (PLAN, serde_json::to_string(&plan)?),
             (ARGUMENTS, serde_json::to_string(&run.argv)?),
             (FACTS, facts::to_text(&facts::read(directory, run))),
             (AVAILABILITY, serde_json::to_string(&run.plan.availability)?),

@@ -7,6 +7,7 @@ use glomers_check::{Finding, Mode, Operation, OperationKind, Process, RemarkKind
 use glomers_protocol::text;
 use glomers_workbench::diagnosis;
 use glomers_workbench::diagnosis::trail::Trail;
+use glomers_workbench::internal::rows::Row;
 use glomers_workbench::verdict::Warning;
 use rustc_hash::FxHashMap;
 
@@ -187,8 +188,12 @@ pub(crate) fn add_rows(trail: &mut Trail, directory: &Path) {
     if cfg!(unix) && trail.takes_rows() {
         let mut timeline = Timeline::of(directory);
         timeline.log_bytes = MAX_BYTES;
+        // The log of a CI job is as public as its artifacts, which have no payloads.
+        let is_public =
+            ["GITHUB_ACTIONS", "GITLAB_CI"].iter().any(|it| std::env::var_os(it).is_some());
+        let shown = |row: Row| if is_public { row.without_payload() } else { row };
         // The trail was read from the same journal, and reports its damage.
-        let _ = timeline.read(&mut |rows| trail.add_rows(rows));
+        let _ = timeline.read(&mut |rows| trail.add_rows(&mut rows.map(shown)));
     }
 }
 

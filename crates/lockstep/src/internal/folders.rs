@@ -2,9 +2,13 @@
 
 use std::path::PathBuf;
 
+use super::neighbors::Neighbors;
+
 /// The entry of a machine's [temporary files](crate::Machine::temporary_files) that holds what it
 /// has created or changed in the system's folders.
 pub const ROOT: &str = "root";
+/// The entry that holds its `/tmp`.
+pub const TMP: &str = "tmp";
 /// The entry that holds the numbers and times of its files, by their real paths.
 pub const INODES: &str = "inodes";
 
@@ -15,6 +19,10 @@ pub struct Folders {
     pub aliases: Vec<PathBuf>,
     /// `None` if the system's folders, such as `/etc` and `/var`, are the real machine's.
     pub system: Option<SystemFolders>,
+    /// Machines with the same role are replicas, which must not see each other's files.
+    pub role: String,
+    /// The machines of its run. `None` if later runs are meant to see the files that it changes.
+    pub neighbors: Option<Neighbors>,
 }
 
 /// The system's folders, as a machine's own. A file is copied when the program first changes it.
@@ -22,6 +30,10 @@ pub struct Folders {
 pub struct SystemFolders {
     /// The directories that remain the real machine's, wherever they are.
     pub shared: Vec<PathBuf>,
+    /// Whether all other folders are copied too, such as the user's.
+    pub copies_all: bool,
+    /// The directories that the machines of one run share: each visible path, and its real one.
+    pub volumes: Vec<(PathBuf, PathBuf)>,
     /// The user who gets the copies if the caller is root, as if that user were the caller. By
     /// default, root's copies keep their owners.
     pub owner: Option<u32>,

@@ -11,7 +11,7 @@
 //! - `privileges`: capabilities, `chroot` and namespaces;
 //! - `sockets`: real sockets; `unix_names`: their names; `net`: those of a simulated network;
 //! - `paths`, `open`, `exec`, `status`, `directories`, `old_listing`: the files of a private
-//!   machine; `lookup`: finds the one that a call names;
+//!   machine; `lookup`: finds the one that a call names; `bytecode`: Python's cache;
 //! - `files`, `mappings`, `aio`: ways to write a file; `edits`: announces each write to the models;
 //! - `syncs`: makes files durable;
 //! - `machine`: CPUs and memory, and the calls that would change the real machine.
@@ -19,6 +19,7 @@
 mod aio;
 mod attempts;
 pub(super) mod buffers;
+mod bytecode;
 mod clock;
 mod deadlocks;
 mod directories;

@@ -3,7 +3,7 @@
 //!
 //! - `clock`: the clocks; `timers`: the timers that follow them; `futexes`: the queues of futexes;
 //! - `storage`: how long syncs take; `disk`: which data survives a power loss;
-//! - `aio`: the contexts of Linux AIO;
+//! - `aio`: the contexts of Linux AIO; `handle`: a reference to a real file, whatever its name;
 //! - `machine`: the paths, files, statistics and System V objects of a private machine;
 //! - `rng`: seeded random numbers; `cpu_files`: the files that describe the CPUs;
 //! - `spin`: detects a thread that spins on the clock.
@@ -13,6 +13,7 @@ pub(super) mod clock;
 pub(super) mod cpu_files;
 pub(super) mod disk;
 pub(super) mod futexes;
+pub(super) mod handle;
 pub(super) mod machine;
 pub(super) mod pipes;
 pub(super) mod rng;

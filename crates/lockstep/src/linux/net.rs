@@ -22,4 +22,4 @@ pub(super) mod options;
 pub(super) mod socket;
 pub(super) mod stack;
 pub(super) mod udp;
-mod wire;
+pub(crate) mod wire;

@@ -5,13 +5,14 @@
 //! - `tasks`: the threads and processes, and their ids; `thread`: one of them;
 //! - `request`: a trapped call, and its handler's decision; `wait`: what a thread waits for;
 //! - `readiness`: whether the files of a wait are ready; `signals`: which signals end a wait;
-//! - `jobs`: processes that a signal has stopped;
+//! - `agenda`: the waits that may end next; `jobs`: processes that a signal has stopped;
 //! - `spinning`: pauses for threads that never wait; `budget`: the limit on CPU time;
 //! - `stalls`: where threads are to be held in the middle of their work;
 //! - `streams`: standard input and output; `syncs`: the syncs in progress;
 //! - `data_files`: the reads of its own files, and the writes that a fault fails;
 //! - `go_event_loop`, `go_monitor`: save the needless turns of Go's runtime.
 
+mod agenda;
 pub(super) mod budget;
 pub(super) mod data_files;
 pub(super) mod go_event_loop;

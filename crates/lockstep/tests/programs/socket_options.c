@@ -196,6 +196,16 @@ static void packet_info(void) {
     SHOW(recvmsg(server, &message, 0) == 1 && message.msg_flags == MSG_CTRUNC);
 }
 
+static void inherited_timeouts(void) {
+    int listener = socket(AF_INET, SOCK_STREAM, 0), silent = socket(AF_INET, SOCK_STREAM, 0);
+    struct timeval timeout = {0, 100000};
+    bind_to(listener, 0), listen(listener, 1);
+    setsockopt(listener, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
+    connect_to(silent, port_of(listener));
+    await(listener, POLLIN);
+    SHOW(recv(accept(listener, NULL, NULL), buffer, 1, 0));
+}
+
 int main(int count, char **arguments) {
     listen_ip = arguments[1], connect_ip = arguments[2];
     setvbuf(stdout, NULL, _IOLBF, 0);
@@ -205,6 +215,7 @@ int main(int count, char **arguments) {
     RUN(stream_buffers);
     RUN(datagram_buffers);
     RUN(deferred_accept);
+    RUN(inherited_timeouts);
     RUN(states);
     RUN(datagram_errors);
     RUN(packet_info);

@@ -43,8 +43,8 @@ pub struct ClusterFile {
     /// Arguments that are appended to the command `run` of the client or the test.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub arguments: Vec<String>,
-    /// The result of [`servers::prepare`](crate::run::servers::prepare) for each role. It follows
-    /// from the text, and all copies of a plan share it.
+    /// The result of [`servers::prepare`](crate::run::servers::prepare) for each role, and then
+    /// for each volume. It follows from the text, and all copies of a plan share it.
     #[serde(skip)]
     pub(crate) images: Option<Arc<[Image]>>,
 }

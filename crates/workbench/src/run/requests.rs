@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use glomers_node::Time;
 use glomers_protocol::NodeId;
+use glomers_world::internal::surroundings;
 use glomers_world::{Side, World};
 
 use crate::plan::service::PointKind;
@@ -32,24 +33,35 @@ pub(crate) struct Entry {
     /// The sender and the receiver of the request.
     pub(crate) src: NodeId,
     pub(crate) dest: NodeId,
+    /// It ends before any credential, so reports may have it.
     pub(crate) shape: String,
+    /// The shape without that cut, if it differs. A script may name a request by either.
+    whole_shape: Option<String>,
 }
 
 impl Entry {
     /// Whether its shape begins with these words.
     pub(crate) fn has_words(&self, words: &str) -> bool {
-        self.shape.strip_prefix(words).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '))
+        let shapes = self.whole_shape.iter().chain([&self.shape]);
+        shapes
+            .filter_map(|it| it.strip_prefix(words))
+            .any(|it| it.is_empty() || it.starts_with(' '))
     }
 }
 
 /// Reports each request and reply from now on, when it is sent.
 pub(super) fn watch(world: &mut World, mut see: impl FnMut(&Entry) + 'static) {
     let (start, mut open) = (world.now(), BTreeMap::<u64, Entry>::new());
+    let secrets = surroundings(world).secrets.clone();
     world.watch_payloads(move |payload| {
         let at = payload.time.since(start);
         let request = |kind| {
             let (src, dest) = (payload.src.clone(), payload.dest.clone());
-            Entry { at, kind, is_reply: false, src, dest, shape: shape(payload.data) }
+            let (head, bytes) =
+                (&payload.data[..payload.data.len().min(SHAPE_BYTES)], payload.data.len());
+            let public = secrets.public_part(head);
+            let whole_shape = (public.len() < head.len()).then(|| shape(head, bytes));
+            Entry { at, kind, is_reply: false, src, dest, shape: shape(public, bytes), whole_shape }
         };
         match payload.connection {
             None => see(&request(PointKind::Datagram)),
@@ -110,7 +122,15 @@ impl RequestLog {
             let (src, shape) = request.map_or((host, ""), |it| (&it.src, &it.shape));
             let (src, dest, shape) = (src.clone(), host.clone(), shape.to_owned());
             let at = now.since(self.start);
-            entries.push(Entry { at, kind: PointKind::Sync, is_reply: false, src, dest, shape });
+            entries.push(Entry {
+                at,
+                kind: PointKind::Sync,
+                is_reply: false,
+                src,
+                dest,
+                shape,
+                whole_shape: None,
+            });
         }
     }
 
@@ -142,8 +162,9 @@ pub(crate) fn without_lengths(data: &[u8]) -> Vec<u8> {
     text
 }
 
-fn shape(data: &[u8]) -> String {
-    let head = without_lengths(&data[..data.len().min(SHAPE_BYTES)]);
+/// The shape of a request of this size, which begins with `data`.
+fn shape(data: &[u8], bytes: usize) -> String {
+    let head = without_lengths(data);
     let is_word = |word: &&[u8]| {
         (2..=MAX_WORD_BYTES).contains(&word.len())
             && !word.iter().any(u8::is_ascii_digit)
@@ -153,8 +174,8 @@ fn shape(data: &[u8]) -> String {
     let words: Vec<_> = words.map(String::from_utf8_lossy).collect();
     let is_binary = 4 * head.iter().filter(|byte| !byte.is_ascii()).count() > head.len();
     if words.is_empty() || is_binary || is_encrypted(data) {
-        let least = data.len() / SIZE_RANGE * SIZE_RANGE;
-        return format!("{least}-{}B {}B", least + SIZE_RANGE - 1, data.len());
+        let least = bytes / SIZE_RANGE * SIZE_RANGE;
+        return format!("{least}-{}B {bytes}B", least + SIZE_RANGE - 1);
     }
     words.join(" ")
 }
@@ -172,7 +193,7 @@ mod tests {
             (b"\x17\x03\x03\0\x0cby pure luck", "16-31B 17B"),
             (b"1234\n", "0-15B 5B"),
         ] {
-            assert_eq!(shape(data), expected);
+            assert_eq!(shape(data, data.len()), expected);
         }
     }
 }

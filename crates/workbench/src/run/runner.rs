@@ -391,7 +391,9 @@ impl<'a> Runner<'a> {
         self.cluster.end_due_startups(&mut self.world);
         for exit in turn.exits {
             let is_after_fault = !self.nemesis.is_idle_for(FAULT_AFTERMATH, self.elapsed());
-            if let Some(exit) = self.cluster.observe_exit(&mut self.world, exit, is_after_fault) {
+            let backoff = self.nemesis.backoff(&self.plan, self.elapsed());
+            let exit = self.cluster.observe_exit(&mut self.world, exit, is_after_fault, backoff);
+            if let Some(exit) = exit {
                 self.observer.event(&Event::NodeExited { exit: &exit });
                 self.exits.push(exit);
             }

@@ -22,15 +22,18 @@
 
 mod command;
 pub(crate) mod exit;
-mod folders;
+pub(crate) mod folders;
 mod logs;
 mod preparation;
 mod readiness;
 
+use std::net::Ipv4Addr;
 use std::path::Path;
 use std::{fs, io};
 
 use glomers_protocol::NodeId;
+use glomers_world::internal::folders::Folders;
+use glomers_world::internal::{Secrets, surroundings};
 use glomers_world::{ExitReport, HostIndex, HostSpec, ProcessSpec, SpawnError, World};
 use serde_json::json;
 
@@ -45,6 +48,7 @@ pub(crate) use self::readiness::{Progress, Readiness};
 use crate::plan::ClusterFile;
 use crate::plan::cluster_file::TEST;
 use crate::plan::cluster_file::definition::{Definition, Driver, RUN};
+use crate::plan::cluster_file::image::Image;
 use crate::plan::cluster_file::template::Scope;
 use crate::plan::document::Mistake;
 
@@ -58,8 +62,9 @@ use crate::plan::document::Mistake;
 pub fn check(file: &ClusterFile, nodes: &[NodeId]) -> Result<(), Mistake> {
     let servers = Servers::with_logs(file, nodes, Logs::default())?;
     let definition = &servers.definition;
+    folders::volumes(file, definition)?;
     for role in &definition.roles {
-        command::preparations(file, role)?;
+        command::preparations(file, definition, role)?;
     }
     for index in 0..servers.hosts.len() {
         for is_first_start in [true, false] {
@@ -70,6 +75,11 @@ pub fn check(file: &ClusterFile, nodes: &[NodeId]) -> Result<(), Mistake> {
     Ok(())
 }
 
+/// Whether the keys `env` of a file have credentials for these nodes.
+pub(crate) fn has_secrets(file: &ClusterFile, nodes: &[NodeId]) -> bool {
+    Servers::with_logs(file, nodes, Logs::default()).is_ok_and(|it| !it.secrets().is_empty())
+}
+
 /// The servers of one run.
 pub(crate) struct Servers {
     file: ClusterFile,
@@ -77,6 +87,8 @@ pub(crate) struct Servers {
     /// The nodes, followed by the test's host if there is one.
     pub(crate) hosts: Vec<NodeId>,
     logs: Logs,
+    /// The credentials that the logs have as asterisks.
+    masked: Secrets,
     /// Whether all roles have become ready. Later starts are not awaited.
     pub(crate) are_ready: bool,
 }
@@ -88,8 +100,39 @@ impl Servers {
         nodes: &[NodeId],
         world: &mut World,
     ) -> Result<Self, SpawnError> {
-        Self::with_logs(file, nodes, Logs::of(world))
-            .map_err(|mistake| spawn_error(&nodes[0], file, &mistake))
+        let mut servers = Self::with_logs(file, nodes, Logs::of(world))
+            .map_err(|mistake| spawn_error(&nodes[0], file, &mistake))?;
+        let surroundings = surroundings(world);
+        (surroundings.secrets, surroundings.aliases) = (servers.secrets(), servers.role_names());
+        if surroundings.is_refined {
+            servers.masked.clone_from(&surroundings.secrets);
+        }
+        Ok(servers)
+    }
+
+    /// The credentials in the keys `env`.
+    fn secrets(&self) -> Secrets {
+        let (definition, mut secrets) = (&self.definition, Secrets::default());
+        for index in 0..self.hosts.len() {
+            let servers = definition.servers_on(index).map(|it| it.2.environment.clone());
+            let tasks = definition.tasks_on(index).map(|(_, task)| task.environment.clone());
+            let clients = definition.clients().map(|clients| clients.task.environment.clone());
+            for (name, value) in servers.chain(tasks).chain(clients).flat_map(|it| it.variables) {
+                secrets.add_variable(&name, &value.text(self.scope(index)));
+            }
+        }
+        secrets
+    }
+
+    /// Since version 4, the name of a role with a `count` stands for all its hosts.
+    fn role_names(&self) -> Vec<(String, Ipv4Addr)> {
+        let Definition { is_isolated, nodes, machine, .. } = &self.definition;
+        let nodes = nodes.iter().flatten().filter(|_| *is_isolated).enumerate();
+        let name = |(index, node): (usize, &NodeId)| {
+            let role = &self.definition.role_of(index).servers.first()?.name;
+            (node.as_str() != role).then_some((role.clone(), machine.address(index)?))
+        };
+        nodes.filter_map(name).collect()
     }
 
     fn with_logs(file: &ClusterFile, nodes: &[NodeId], logs: Logs) -> Result<Self, Mistake> {
@@ -99,7 +142,14 @@ impl Servers {
         }
         let test = definition.clients().is_none().then(|| NodeId::from(TEST));
         let hosts = nodes.iter().cloned().chain(test).collect();
-        Ok(Self { file: file.clone(), definition, hosts, logs, are_ready: false })
+        Ok(Self {
+            file: file.clone(),
+            definition,
+            hosts,
+            logs,
+            masked: Secrets::default(),
+            are_ready: false,
+        })
     }
 
     /// How to start the launcher of a host now. If its directory doesn't exist yet, it is created
@@ -117,18 +167,22 @@ impl Servers {
             commands.iter_mut().for_each(|command| command.probe = None);
         }
         if !launcher.directory.exists() {
-            self.write_files(index, &launcher.directory)
+            let is_unprivileged = commands.iter().any(|command| command.is_unprivileged);
+            self.write_files(index, &launcher.directory, is_unprivileged)
                 .map_err(|source| SpawnError::System { node: node.clone(), source })?;
         }
         self.logs.clear(node);
         for (server, _, settings) in self.definition.servers_on(index) {
             if let Some(text) = &settings.ready.log {
-                self.logs.await_text(node, &server.name, text.text(scope));
+                let mut text = text.text(scope).into_bytes();
+                self.masked.mask(&mut text);
+                self.logs.await_text(node, &server.name, String::from_utf8_lossy(&text).into());
             }
         }
         let image = self.file.images.as_ref().map(|all| &all[self.definition.role_index(index)]);
         let mut spec = command::launch(launcher, &commands);
-        spec.folders = folders::of(&self.file, &commands, image);
+        spec.folders = self.folders(index, &spec, &commands, image)?;
+        spec.folders.role = format!("role {}", self.definition.role_index(index));
         Ok(spec)
     }
 
@@ -139,8 +193,26 @@ impl Servers {
             .map_err(|mistake| spawn_error(&self.hosts[server], &self.file, &mistake))?
             .expect("the table of hosts comes from the same file");
         let mut spec = HostSpec::new(ProcessSpec { program, arguments, ..spec });
-        (spec.variables, spec.folders) = (variables, folders::of(&self.file, &[], None));
+        (spec.variables, spec.folders) = (variables, self.folders(server, &spec, &[], None)?);
+        spec.folders.role = format!("client {server}");
         Ok(spec)
+    }
+
+    /// The folders of a host or its client. Their volumes exist afterward.
+    fn folders(
+        &self,
+        index: usize,
+        spec: &HostSpec,
+        commands: &[ServerCommand],
+        image: Option<&Image>,
+    ) -> Result<Folders, SpawnError> {
+        let (Self { file, definition, .. }, node) = (self, &self.hosts[index]);
+        let folders = folders::of(file, definition, &spec.process.directory, commands, image)
+            .map_err(|mistake| spawn_error(node, file, &mistake))?;
+        let prepared = file.images.as_ref().map(|all| &all[definition.roles.len()..]);
+        folders::create_volumes(&folders, prepared.unwrap_or_default())
+            .map_err(|source| SpawnError::System { node: node.clone(), source })?;
+        Ok(folders)
     }
 
     /// Asks the launcher of a running host for a task, and forgets that task's earlier execution.
@@ -187,10 +259,14 @@ impl Servers {
 
     fn client_command(&self, index: usize) -> Result<Option<ServerCommand>, Mistake> {
         let clients = self.definition.clients().filter(|_| self.definition.has_client(index));
-        clients.map(|it| command::of_task(&self.file, RUN, &it.task, self.scope(index))).transpose()
+        clients
+            .map(|it| {
+                command::of_task(&self.file, &self.definition, RUN, &it.task, self.scope(index))
+            })
+            .transpose()
     }
 
-    fn write_files(&self, index: usize, directory: &Path) -> io::Result<()> {
+    fn write_files(&self, index: usize, directory: &Path, is_unprivileged: bool) -> io::Result<()> {
         fs::create_dir_all(directory)?;
         if let Some(images) = &self.file.images {
             images[self.definition.role_index(index)].write(directory)?;
@@ -202,7 +278,7 @@ impl Servers {
             write_inside(directory, name.as_ref(), &text.text(self.scope(index)))
                 .map_err(|error| io::Error::other(format!("can't write {name:?}: {error}")))?;
         }
-        Ok(())
+        if is_unprivileged { folders::give_away(directory) } else { Ok(()) }
     }
 }
 

@@ -134,6 +134,14 @@ impl Recovery {
             }
             Some(finding) => (Validity::Invalid, Some(finding)),
             None if !is_required => return None,
+            None if is_unconfirmed && self.counted.timed_out >= MIN_FAILED => {
+                let sentence = format!(
+                    "Recovery could not be checked: the nodes still replied after the faults, but \
+                     {} timed out first. They may be overloaded; try a lower --rate.",
+                    count(self.counted.timed_out, "operation")
+                );
+                (Validity::Unknown, Some(Finding::of(FindingKind::Recovery, sentence, [])))
+            }
             None if is_unconfirmed => {
                 let sentence = format!(
                     "Recovery could not be checked: only {} began at least {} s after the faults \
@@ -175,7 +183,8 @@ impl Recovery {
         let unanswered: u64 = replies.unanswered().map(|(_, count)| count).sum();
         let is_permanent =
             phase.fault_changed_at.is_some() && self.is_past_recovery(phase, *last_failure_ns);
-        let is_slow = phase.is_final && unanswered < *timed_out;
+        // A late reply resets the count of its node.
+        let is_slow = unanswered < *timed_out && (phase.is_final || *errors == 0);
         // Clients that wait for their timeouts invoke few operations, so unanswered requests from
         // before the grace period count as well.
         let has_evidence =

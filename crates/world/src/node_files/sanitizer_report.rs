@@ -36,7 +36,7 @@ impl SanitizerReport {
     }
 
     fn first_in(mut log: impl BufRead) -> io::Result<Option<Self>> {
-        let signs = ["Sanitizer: ", "DATA RACE", ": runtime error: "].map(Finder::new);
+        let signs = ["Sanitizer: ", "DATA RACE", "runtime error: "].map(Finder::new);
         let mut bytes = Vec::new();
         while log.read_until(b'\n', &mut bytes)? > 0 {
             if signs.iter().any(|sign| sign.find(&bytes).is_some())
@@ -96,9 +96,12 @@ fn parse_header(line: &str) -> Option<(&'static str, &str)> {
     }
 }
 
-/// A line without the virtual time and the server's name.
+/// A line without its colors, the virtual time and the server's name.
 fn unprefixed(line: &[u8]) -> String {
-    let line = String::from_utf8_lossy(line);
+    let colored = String::from_utf8_lossy(line);
+    let mut parts = colored.split("\u{1b}[");
+    let mut line = parts.next().unwrap_or_default().to_owned();
+    line.extend(parts.map(|part| part.split_once('m').map_or(part, |(_, text)| text)));
     let mut rest = line.trim_end();
     while let Some((_, after)) = rest.strip_prefix('[').and_then(|it| it.split_once(']')) {
         rest = after.strip_prefix(' ').unwrap_or(after);
@@ -128,6 +131,10 @@ mod tests {
             ),
             (
                 "a.c:3:9: runtime error: signed integer overflow\nmore",
+                Some(("undefined behavior", 1)),
+            ),
+            (
+                "\x1b[1ma.c:3:9:\x1b[1m\x1b[31m runtime error: \x1b[1m\x1b[0moverflow",
                 Some(("undefined behavior", 1)),
             ),
             ("WARNING: ThreadSanitizer: memory layout is incompatible", None),

@@ -1,4 +1,4 @@
-//! Finds the Python interpreter behind a version manager's shim.
+//! Finds the interpreter behind a version manager's shim.
 //!
 //! With pyenv, asdf or mise, `python3` is a program that selects the real interpreter. pyenv's
 //! starts dozens of processes to do so, which takes longer than starting Python. So the shim is
@@ -16,23 +16,36 @@ use super::first_bytes;
 
 /// The name of the directory in which version managers keep their shims.
 const SHIMS: &str = "shims";
+const TIMEOUT_NS: u64 = 1_000_000_000;
+
+/// An interpreter's name without a version, and the arguments with which it prints its path.
+const QUESTIONS: [(&str, [&str; 2]); 3] = [
+    ("python", ["-c", "import sys; print(sys.executable)"]),
+    ("node", ["-p", "process.execPath"]),
+    ("ruby", ["-e", "puts RbConfig.ruby"]),
+];
 
 /// The interpreter of a script that begins with `#!/usr/bin/env python3` or the like, if `search`,
-/// a value of `PATH`, leads to a shim. With `None`, the script is executed as usual.
-pub(crate) fn interpreter_behind_shim(script: &Path, search: &OsStr) -> Option<PathBuf> {
+/// a value of `PATH`, leads to a shim. With `None`, the script is executed as usual. Older
+/// recordings ask only for Python, and not for `any` interpreter.
+pub(crate) fn interpreter_behind_shim(script: &Path, search: &OsStr, any: bool) -> Option<PathBuf> {
+    let start = first_bytes(script).filter(|_| is_executable(script))?;
+    let line = start.strip_prefix(b"#!/usr/bin/env ")?.split(|byte| *byte == b'\n').next()?;
+    let name = str::from_utf8(line).ok().filter(|name| any || name.starts_with("python"))?;
+    let mut candidates = env::split_paths(search).map(|directory| directory.join(name));
+    behind_shim(&candidates.find(|candidate| is_executable(candidate))?, script.parent()?)
+}
+
+/// The interpreter that a program selects in this directory, if the program is a shim.
+pub fn behind_shim(program: &Path, directory: &Path) -> Option<PathBuf> {
     /// By shim and directory.
     type Answers = BTreeMap<(PathBuf, PathBuf), Option<PathBuf>>;
     static ANSWERS: Mutex<Answers> = Mutex::new(BTreeMap::new());
 
-    let start = first_bytes(script).filter(|_| is_executable(script))?;
-    let line = start.strip_prefix(b"#!/usr/bin/env ")?.split(|byte| *byte == b'\n').next()?;
-    let name = str::from_utf8(line).ok().filter(|name| name.starts_with("python"))?;
-    let mut candidates = env::split_paths(search).map(|directory| directory.join(name));
-    let shim = candidates.find(|candidate| is_executable(candidate))?;
-    if !shim.parent()?.ends_with(SHIMS) {
+    if !program.parent()?.ends_with(SHIMS) {
         return None;
     }
-    let key = (shim, script.parent()?.to_owned());
+    let key = (program.to_owned(), directory.to_owned());
     let mut answers = ANSWERS.lock().unwrap_or_else(PoisonError::into_inner);
     answers.entry(key).or_insert_with_key(|(shim, directory)| ask(shim, directory)).clone()
 }
@@ -40,15 +53,18 @@ pub(crate) fn interpreter_behind_shim(script: &Path, search: &OsStr) -> Option<P
 /// Runs the shim in the script's directory, where a file such as `.python-version` applies. It runs
 /// under virtual time, which bounds how long it can take.
 fn ask(shim: &Path, directory: &Path) -> Option<PathBuf> {
+    let name = shim.file_name()?.to_str()?.trim_end_matches(|it| matches!(it, '0'..='9' | '.'));
     let program = Program::new(shim)
-        .arguments(["-c", "import sys; print(sys.executable)"])
+        .arguments(QUESTIONS.iter().find(|question| question.0 == name)?.1)
         .directory(directory)
         .variable("PWD", directory)
         .share_cpu();
     let mut process = Process::start(&program).ok()?;
     let mut output = Output::default();
     process.close_input();
-    process.step(0, b"", &mut output).ok()?;
+    while let Some(now_ns) = process.deadline_ns().filter(|ns| *ns < TIMEOUT_NS) {
+        process.step(now_ns, b"", &mut output).ok()?;
+    }
     process.exit_status()?.success().then_some(())?;
     let interpreter = Path::new(str::from_utf8(&output.stdout).ok()?.strip_suffix('\n')?);
     (interpreter.is_absolute() && is_executable(interpreter)).then(|| interpreter.to_owned())
@@ -87,7 +103,8 @@ mod tests {
         write_script(&path("shims/python3"), "#!/bin/sh\necho >>calls\necho /bin/sh\n");
         write_script(&path("project/node.py"), "#!/usr/bin/env python3\n");
         for _ in 0..2 {
-            let found = interpreter_behind_shim(&path("project/node.py"), path("shims").as_ref());
+            let found =
+                interpreter_behind_shim(&path("project/node.py"), path("shims").as_ref(), true);
             assert_eq!(found, Some("/bin/sh".into()));
         }
         assert_eq!(fs::read_to_string(path("project/calls")).unwrap(), "\n");
@@ -101,7 +118,10 @@ mod tests {
         write_script(&path("bin/python3"), "#!/bin/sh\necho /bin/sh\n");
         write_script(&path("shims/python3"), "#!/bin/sh\necho /bin/sh\nexit 1\n");
         for search in ["bin", "shims"] {
-            assert_eq!(interpreter_behind_shim(&path("node.py"), path(search).as_ref()), None);
+            assert_eq!(
+                interpreter_behind_shim(&path("node.py"), path(search).as_ref(), true),
+                None
+            );
         }
     }
 }

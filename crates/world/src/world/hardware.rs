@@ -9,12 +9,18 @@ use glomers_lockstep::{Process, Program, SyncMode};
 
 use crate::host::{Engine, Host};
 use crate::ids::HostIndex;
+use crate::lockstep::Surroundings;
 use crate::machine::MachineModel;
 use crate::world::World;
 
 /// The files from which a running program in lock step has restored its state.
 pub fn recovered_files(world: &World, host: HostIndex) -> Vec<RecoveredFile> {
     world.hosts[host.slot()].lockstep().map(Process::recovered_files).unwrap_or_default()
+}
+
+/// What the programs that are started in lock step from now on have in common.
+pub fn surroundings(world: &mut World) -> &mut Surroundings {
+    &mut world.programs.surroundings
 }
 
 impl World {

@@ -12,7 +12,7 @@ use crate::clock::ClockKind;
 use crate::host::{Engine, Host, Program};
 use crate::ids::{HostIndex, HostRole};
 use crate::journal::WireEntry;
-use crate::lockstep::{Launch, Purpose, is_power_failure, start_in_lockstep};
+use crate::lockstep::{Launch, Purpose, Surroundings, is_power_failure, start_in_lockstep};
 use crate::machine::MachineModel;
 use crate::model_limit::{Deviation, ModelLimit};
 use crate::network::{Arrival, DropReason, EndpointKind, Presence, Startup, Trace};
@@ -53,6 +53,7 @@ pub(crate) struct Programs {
     next_start: Time,
     /// The machine of the programs that start next.
     pub(crate) machine: MachineModel,
+    pub(crate) surroundings: Surroundings,
     /// Where their threads can stall.
     pub(crate) stalling: Stalling,
     /// The stalls that have begun, until the caller takes them.
@@ -117,6 +118,7 @@ impl World {
             node_seed: self.seed_of_process(&id),
             kill_loss,
             machine: self.programs.machine,
+            surroundings: self.programs.surroundings.clone(),
             stalling: self.programs.stalling,
             starts_at,
             clock_offset_ns,

@@ -323,7 +323,10 @@ impl PlanArguments {
 fn read_script(path: &Path) -> Result<FaultScript, CliError> {
     match path.to_str().and_then(challenges::script) {
         Some(text) => Ok(FaultScript::new(text)),
-        None => Ok(FaultScript::new(read("--nemesis-script", path)?)),
+        None => {
+            let text = read("--nemesis-script", path)?;
+            Ok(FaultScript::new(text.replace("\r\n", "\n").replace('\r', "\n")))
+        }
     }
 }
 

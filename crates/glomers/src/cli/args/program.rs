@@ -9,6 +9,7 @@ use std::{fs, io};
 use clap::Args;
 use glomers_protocol::text::escape;
 use glomers_workbench::plan::ClusterFile;
+use glomers_world::internal::behind_shim;
 
 pub(super) use self::source::missing_advice;
 use self::stale::Stale;
@@ -119,7 +120,18 @@ pub(crate) fn validate(path: &Path, arguments: &[String]) -> Result<NodeProgram,
     let program = system::canonical(path).map_err(inaccessible)?;
     let is_bundled = bundled::directory().is_some_and(|nodes| bundled::is_one(&program, &nodes))
         || is_unchanged_solution(&program);
+    let program = if is_bundled { program } else { as_called(path).map_err(inaccessible)? };
     Ok(NodeProgram { program, arguments: arguments.to_vec(), is_bundled })
+}
+
+/// The absolute path by which to start a program in another directory. A link stays, since an
+/// interpreter finds its virtual environment by it. A shim is asked now, in the user's directory.
+fn as_called(path: &Path) -> io::Result<PathBuf> {
+    let path = std::path::absolute(path)?;
+    let Some((folder, name)) = path.parent().zip(path.file_name()) else { return Ok(path) };
+    let program = system::canonical(folder)?.join(name);
+    let selected = std::env::current_dir().ok().and_then(|here| behind_shim(&program, &here));
+    Ok(selected.unwrap_or(program))
 }
 
 #[cfg(test)]

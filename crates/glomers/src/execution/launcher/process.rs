@@ -1,13 +1,10 @@
 //! A server or a task that the launcher has started, and the lines that it prints.
 
 use std::collections::VecDeque;
-use std::fs;
 use std::io::{self, BufRead, PipeReader, Read, Write};
 use std::net::TcpStream;
 use std::os::fd::{AsFd, BorrowedFd};
-use std::os::unix::fs::{MetadataExt, lchown};
 use std::os::unix::process::CommandExt;
-use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use glomers_workbench::run::servers::{Announcement, ServerCommand, UNPRIVILEGED_ID};
@@ -109,26 +106,6 @@ impl Process {
             announce(Announcement::Listening(&self.command.name));
         }
     }
-}
-
-/// Gives a directory and everything in it, which Glomers has created as root, to the unprivileged
-/// user.
-pub(super) fn change_owner(path: &Path) -> io::Result<()> {
-    let metadata = fs::symlink_metadata(path)?;
-    // Glomers creates no hard links, and the other name may be in the user's project.
-    if !metadata.is_dir() && metadata.nlink() > 1 {
-        return Ok(());
-    }
-    lchown(path, Some(UNPRIVILEGED_ID), Some(UNPRIVILEGED_ID)).map_err(|error| {
-        io::Error::other(format!(
-            "can't give the node's files to user {UNPRIVILEGED_ID}: {error}. Run Glomers as an \
-             ordinary user."
-        ))
-    })?;
-    if metadata.is_dir() {
-        fs::read_dir(path)?.try_for_each(|entry| change_owner(&entry?.path()))?;
-    }
-    Ok(())
 }
 
 pub(super) fn announce(announcement: Announcement<'_>) {

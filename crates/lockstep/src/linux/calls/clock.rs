@@ -31,7 +31,7 @@ fn read(tree: &mut Tree, request: &Request, answer: impl FnOnce(&Tree) -> Result
 
 pub(super) fn clock_gettime(tree: &mut Tree, request: &mut Request) -> Outcome {
     read(tree, request, |tree| {
-        let ns = tree.clock.read(request.int(0))?;
+        let ns = tree.read_clock(request.int(0))?;
         request.memory.write_timespec(request.argument(1), ns).map(|()| 0)
     })
 }

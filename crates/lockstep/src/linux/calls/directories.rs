@@ -6,7 +6,9 @@ use nix::sys::stat::fstat;
 use nix::unistd::{Whence, lseek};
 use rustix::fs::{Dir, FileType};
 
+use super::bytecode::interpreter;
 use crate::linux::kernel::procfs;
+use crate::linux::models::machine::bytecode;
 use crate::linux::models::machine::listing::{DirectoryEntry, END};
 use crate::linux::models::machine::paths::{PROCESSES, below};
 use crate::linux::state::request::{Action, Outcome, Request};
@@ -30,11 +32,18 @@ pub(super) fn list(tree: &mut Tree, request: &mut Request) -> Outcome {
         return Ok(Action::Return(0));
     }
     let Ok(directory) = Dir::read_from(&file) else { return Ok(Action::Execute) };
+    let has_bytecode = interpreter(tree, request).is_some();
     let machine = tree.machine.as_mut().expect("the call is trapped only on a private machine");
     let (seen, is_complete) = machine.paths.list(&real);
+    if in_proc.is_none() && !machine.paths.is_own(&real) {
+        machine.outside.list(&real);
+    }
     let entry = |name: Vec<u8>, key: (u64, u64), mode: u32| {
-        let inode = machine.inodes.get(key).map_or(key.1, |own| own.number);
-        DirectoryEntry { name, inode, kind: (mode >> 12) as u8 }
+        let own = machine.inodes.get(key);
+        // Python keeps the names in memory, so its course would differ in a used checkout.
+        let is_hidden = has_bytecode && own.is_none() && name == bytecode::FOLDER.as_bytes();
+        let inode = own.map_or(key.1, |own| own.number);
+        (!is_hidden).then_some(DirectoryEntry { name, inode, kind: (mode >> 12) as u8 })
     };
     let listed = directory.flatten().filter_map(|found| {
         let mut name = found.file_name().to_bytes().to_vec();
@@ -45,9 +54,9 @@ pub(super) fn list(tree: &mut Tree, request: &mut Request) -> Outcome {
             name = tree.tasks.running_id(tid)?.to_string().into_bytes();
         }
         let kind = Some(found.file_type()).filter(|&kind| kind != FileType::Unknown);
-        Some(entry(name, (status.st_dev, found.ino()), kind.map_or(0, FileType::as_raw_mode)))
+        entry(name, (status.st_dev, found.ino()), kind.map_or(0, FileType::as_raw_mode))
     });
-    let seen = seen.into_iter().map(|it| entry(it.name, it.key, it.kind.as_raw_mode()));
+    let seen = seen.into_iter().filter_map(|it| entry(it.name, it.key, it.kind.as_raw_mode()));
     let capacity = request.argument(2) as u32 as usize;
     let entries = seen.chain(listed).collect();
     let (records, next) = machine.order.encode(entries, position, capacity).ok_or(Errno::EINVAL)?;

@@ -12,6 +12,7 @@ use nix::unistd::{Whence, lseek};
 
 use crate::linux::kernel::Result;
 use crate::linux::models::disk::Edit;
+use crate::linux::models::machine::outside::is_cache;
 use crate::linux::models::machine::paths::{PROCESSES, below};
 use crate::linux::state::request::Request;
 use crate::linux::state::syncs::track;
@@ -50,6 +51,15 @@ impl Write {
         request: &Request,
         file: &OwnedFd,
     ) -> Result<(u64, bool)> {
+        let (offset, mode) = self.position(file)?;
+        let edit = Edit::Write(range_at(offset, self.length));
+        announce(tree, &descriptor_path(request, self.descriptor), edit);
+        // `O_SYNC` includes the bit of `O_DSYNC`.
+        Ok((offset, mode.contains(OFlag::O_DSYNC) || self.has_sync_flag()))
+    }
+
+    /// Its offset, and the flags of the open file.
+    pub(super) fn position(&self, file: &OwnedFd) -> Result<(u64, OFlag)> {
         let mode = OFlag::from_bits_retain(fcntl(file, FcntlArg::F_GETFL)?);
         let appends = mode.contains(OFlag::O_APPEND) && self.flags & libc::RWF_NOAPPEND == 0
             || self.flags & libc::RWF_APPEND != 0;
@@ -59,10 +69,7 @@ impl Write {
             // Some files in `/proc` have no position.
             None => lseek(file, 0, Whence::SeekCur).unwrap_or(0) as u64,
         };
-        let edit = Edit::Write(range_at(offset, self.length));
-        announce(tree, &descriptor_path(request, self.descriptor), edit);
-        // `O_SYNC` includes the bit of `O_DSYNC`.
-        Ok((offset, mode.contains(OFlag::O_DSYNC) || self.has_sync_flag()))
+        Ok((offset, mode))
     }
 
     fn has_sync_flag(&self) -> bool {
@@ -106,7 +113,8 @@ pub(super) fn report_outside(tree: &mut Tree, real: &Path, usage: Use) {
     let is_in = |directories: &[&[u8]]| directories.iter().any(|it| below(path, it).is_some());
     let name = String::from_utf8_lossy(path);
     let is_harmless = is_in(&[PROCESSES, b"/sys", b"/dev"])
-        || usage == Use::Change && name.to_ascii_lowercase().contains("cache");
+        || machine.is_in_volume(real)
+        || usage == Use::Change && is_cache(path);
     if !is_harmless {
         tree.notice(Notice::DataOutside { path: name.escape_debug().to_string() });
     }

@@ -13,6 +13,7 @@ use rustix::fs::{Access, access};
 
 use super::lookup::{self, PathArgument};
 use crate::linux::kernel::{Result, errno_of};
+use crate::linux::models::machine::outside::is_cache;
 use crate::linux::models::machine::paths::{Intent, Resolved, as_path};
 use crate::linux::state::go_event_loop;
 use crate::linux::state::request::{Action, Outcome, Request};
@@ -29,6 +30,11 @@ pub(super) fn exec(tree: &mut Tree, request: &mut Request, argument: PathArgumen
     else {
         return Ok(Action::Exec);
     };
+    let machine = tree.private_machine();
+    let is_built = machine.paths.is_own(&program.real) || is_cache(&program.visible);
+    if is_built && as_path(&program.real).is_file() {
+        machine.outside.forget_toolchain();
+    }
     let named = argument.read(request)?;
     let is_at_descriptor = argument.descriptor(request) >= 0 && !named.starts_with(b"/");
     // They replace the first argument: the interpreters with their options, and then the script.

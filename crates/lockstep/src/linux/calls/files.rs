@@ -45,11 +45,16 @@ pub(super) fn write(
         _ => (None, 0),
     };
     let length = Transfer::of(request, layout)?.length as u64;
+    let write = Write { descriptor: request.int(0), offset, length, flags };
     if length > 0 && fails_write(tree, request, status) {
-        return Err(Errno::ENOSPC.into());
+        // Space that a file already has, as after `posix_fallocate`, can't run out.
+        let (start, _) = write.position(&tree.tasks.copy(request, write.descriptor)?)?;
+        let has_space = start.saturating_add(length) <= status.st_size as u64;
+        let error = if has_space && tree.program.is_refined { Errno::EIO } else { Errno::ENOSPC };
+        return Err(error.into());
     }
     modify(tree, status, length);
-    execute(tree, request, status, &Write { descriptor: request.int(0), offset, length, flags })
+    execute(tree, request, status, &write)
 }
 
 pub(super) fn copy_file_range(tree: &mut Tree, request: &mut Request) -> Outcome {

@@ -8,7 +8,8 @@ use nix::libc;
 use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::injection::Injector;
 use crate::linux::kernel::{Result, optional, procfs};
-use crate::linux::models::machine::inodes::{Volume, key_of};
+use crate::linux::models::handle::key_of;
+use crate::linux::models::machine::inodes::Volume;
 use crate::linux::models::machine::paths::{
     Confinement, Copy, Intent, Lookup, PROCESSES, Resolved, as_path, below, shown,
 };
@@ -165,17 +166,18 @@ fn resolve_from(
     notices.into_iter().for_each(|notice| tree.notice(notice));
     copies.iter().for_each(|copy| record_copy(tree, copy, lookup.intent));
     let (found, machine) = (found?, tree.private_machine());
+    let is_own = machine.paths.is_own(&found.real);
     if lookup.intent.is_change() {
         machine.modifications += 1;
         machine.may_have_own_descriptors = true;
-        let is_outside =
-            copies.iter().any(|copy| copy.is_temporary) || !machine.paths.is_own(&found.real);
-        if is_outside
-            && below(&found.visible, PROCESSES).is_none()
-            && machine.outside.change(&found.visible)
-        {
-            tree.notice(Notice::EarlierState { path: shown(&found.visible) });
+        if !is_own || copies.iter().any(|copy| copy.is_temporary) {
+            machine.outside.change(&found.visible, is_own);
         }
+        if lookup.intent == Intent::Remove {
+            machine.outside.discard(&found.visible);
+        }
+    } else if !is_own {
+        machine.outside.look(&found.visible);
     }
     Ok(found)
 }

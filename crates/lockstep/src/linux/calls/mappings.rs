@@ -13,7 +13,7 @@ use crate::linux::kernel::arch::page_bytes;
 use crate::linux::kernel::procfs::{self, Mapping};
 use crate::linux::loader::filter::Condition;
 use crate::linux::models::disk::{Edit, Scope};
-use crate::linux::models::machine::inodes::key_of;
+use crate::linux::models::handle::key_of;
 use crate::linux::state::request::{Action, Outcome, Request};
 use crate::linux::state::syncs::track;
 use crate::linux::state::tree::Tree;

@@ -7,6 +7,7 @@ use std::os::unix::fs::FileExt;
 use nix::errno::Errno;
 use nix::libc;
 
+use super::bytecode;
 use super::edits::announce;
 use super::lookup::{self, PathArgument};
 use super::paths::{self, AT, PATH};
@@ -79,11 +80,14 @@ pub(super) fn open(
     if !is_writing && let Some(pause) = count_query(tree, request, path) {
         return Ok(pause);
     }
-    if !is_writing
-        && !is_own
-        && flags & libc::O_DIRECTORY == 0
-        && let Some(content) = replacement(tree, request.id, path)?
-    {
+    let mut content = None;
+    if !is_writing && flags & libc::O_DIRECTORY == 0 {
+        content = if is_own { None } else { replacement(tree, request.id, path)? };
+        if let (None, Some(found)) = (&content, &found) {
+            content = bytecode::provide(tree, request, found)?;
+        }
+    }
+    if let Some(content) = content {
         let close_on_exec = if flags & libc::O_CLOEXEC == 0 { 0 } else { libc::MFD_CLOEXEC };
         let name = request.borrow(&[0])?;
         request.replace(Sysno::memfd_create, &[name, close_on_exec.into()]);
@@ -114,8 +118,13 @@ pub(super) fn open(
     let mut finish = Finish { number: flags as u32 as u64, bytes: Vec::new() };
     if let (Some(machine), Some(found)) = (&mut tree.machine, found) {
         machine.may_have_own_descriptors |= is_own || below(&found.real, PROCESSES).is_some();
-        if !is_own && !is_writing {
-            machine.outside.read(&found.visible);
+        match access {
+            _ if flags & libc::O_TRUNC != 0 => machine.outside.discard(&found.visible),
+            // An exclusive creation reads whether the file exists.
+            _ if flags & libc::O_EXCL != 0 => machine.outside.read(&found.visible),
+            libc::O_RDONLY => machine.outside.read(&found.visible),
+            libc::O_RDWR => machine.outside.may_read(&found.visible, &found.real),
+            _ => {}
         }
         if flags & libc::O_CREAT != 0 && !as_path(&found.real).exists() {
             finish.bytes.push(found.real);
@@ -150,12 +159,7 @@ fn locate(
     };
     let directory = argument.descriptor(request);
     if is_writing {
-        // An exclusive creation reads whether the file exists.
         let is_reading = flags & libc::O_EXCL != 0 || flags & (libc::O_WRONLY | libc::O_TRUNC) == 0;
-        if is_reading && let Some(found) = lookup::resolve(tree, request, directory, named, lookup)?
-        {
-            tree.private_machine().outside.read(&found.visible);
-        }
         lookup.intent = if is_reading { Intent::Change } else { Intent::Write };
     }
     let found = lookup::resolve(tree, request, directory, named, lookup)?;

@@ -11,7 +11,8 @@ use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::call::failure;
 use crate::linux::kernel::{Result, optional, procfs};
 use crate::linux::models::disk::{Edit, WHOLE_FILE};
-use crate::linux::models::machine::inodes::{FileKey, Volume, key_of, nanoseconds};
+use crate::linux::models::handle::{FileKey, key_of};
+use crate::linux::models::machine::inodes::{Volume, nanoseconds};
 use crate::linux::models::machine::paths::{Intent, Resolved, as_path};
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::spinning::count_query;
@@ -194,7 +195,10 @@ pub(super) fn renamed(tree: &mut Tree, request: &mut Request, paths: &Finish) ->
     record_each(tree, request, &paths.bytes, |tree, path, now_ns| {
         let volume = modify_parent(tree, path);
         let inodes = &mut tree.private_machine().inodes;
-        if let Some(key) = key_at(path).filter(|&key| inodes.change(key, now_ns).is_none()) {
+        let is_shared = volume == Some(Volume::OfRun);
+        if let Some(key) = key_at(path)
+            && inodes.change(key, now_ns).is_none_or(|it| (it.volume == Volume::OfRun) != is_shared)
+        {
             inodes.create(key, volume, now_ns);
         }
     })

@@ -227,7 +227,9 @@ fn report_writable_timer(tree: &mut Tree, request: &Request, files: &[Awaited]) 
 /// Replaces a few descriptors with copies, if no other thread can close them during the wait.
 /// Each check of the wait would otherwise cost new copies.
 fn with_copies(tree: &Tree, request: &Request, files: Vec<Awaited>) -> Vec<Awaited> {
-    let is_alone = || tree.tasks.threads_of(tree.tasks.thread(request.id).process).len() == 1;
+    let process = tree.tasks.thread(request.id).process;
+    let is_alone =
+        || tree.tasks.threads.values().filter(|it| it.process == process).nth(1).is_none();
     let has_descriptor = files.iter().any(|file| matches!(file, Awaited::Descriptor(..)));
     if !has_descriptor || files.len() > MAX_KEPT || !is_alone() {
         return files;

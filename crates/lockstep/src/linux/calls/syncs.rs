@@ -13,7 +13,7 @@ use super::edits::{Use, descriptor_path, report_outside};
 use super::lookup::own_descriptor;
 use crate::linux::kernel::{Result, procfs};
 use crate::linux::models::disk::{Scope, WHOLE_FILE};
-use crate::linux::models::machine::inodes::{FileKey, key_of};
+use crate::linux::models::handle::{FileKey, key_of};
 use crate::linux::models::storage::Waiter;
 use crate::linux::state::request::{Action, Outcome, Request};
 use crate::linux::state::syncs::{begin, track};

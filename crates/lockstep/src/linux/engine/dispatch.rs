@@ -80,7 +80,7 @@ pub(super) fn proceed(tree: &Tree, id: Id) -> Handled {
 /// A parked thread has got the turn for a signal, which another thread may have taken since.
 pub(super) fn on_signaled(tree: &mut Tree, id: Id, park: Park) -> Handled {
     if !is_any_pending(tree, id, park.signals)? {
-        tree.tasks.thread_mut(id).state = State::Parked(Park { signals: 0, ..park });
+        tree.tasks.set_state(id, State::Parked(Park { signals: 0, ..park }));
         return Ok(Flow::Stopped);
     }
     let Some(mut request) = tree.tasks.thread_mut(id).request.take() else {
@@ -193,7 +193,7 @@ pub(super) fn expect_block(tree: &mut Tree, id: Id, call_number: i64) {
 
 /// Lets the other threads continue while one is blocked in the kernel.
 fn block(tree: &mut Tree, id: Id, call_number: i64) -> Flow {
-    tree.tasks.thread_mut(id).state = State::InKernel { call_number };
+    tree.tasks.set_state(id, State::InKernel { call_number });
     go_event_loop::wake_monitor_if_needed(tree, id);
     Flow::Stopped
 }

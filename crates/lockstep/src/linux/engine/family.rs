@@ -217,7 +217,7 @@ pub(super) fn exit_thread(tree: &mut Tree, id: Id) -> Handled {
     while !procfs::is_zombie(leader_tid, tid) {
         watchdog::sleep_briefly();
     }
-    tree.tasks.thread_mut(id).state = State::Ended;
+    tree.tasks.set_state(id, State::Ended);
     wake_joiner(tree, id);
     Ok(Flow::Stopped)
 }
@@ -398,7 +398,7 @@ fn release_vfork(tree: &mut Tree, child: Id) {
 }
 
 fn forget_thread(tree: &mut Tree, id: Id) {
-    if let Some(thread) = tree.tasks.threads.remove(&id)
+    if let Some(thread) = tree.tasks.remove_thread(id)
         && let Some(process) = tree.tasks.processes.get_mut(&thread.process)
     {
         process.job.held.retain(|&other| other != id);
@@ -419,6 +419,7 @@ pub(super) fn kill_all(tree: &mut Tree) {
     tree.tasks.forget_reaped();
     tree.timers.remove(|_| true);
     tree.storage.abandon_syncs();
+    tree.report_outside_state();
     if let Some(machine) = tree.machine.take().filter(|_| tree.storage.is_tracked()) {
         tree.storage.last_machine = Some((machine.inodes.clone(), machine.paths.mounts().clone()));
     }

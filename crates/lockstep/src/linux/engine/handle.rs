@@ -8,6 +8,7 @@ use std::process::ExitStatus;
 use std::time::Duration;
 
 use nix::libc;
+use rustix::process::{Resource, getrlimit};
 
 use super::{family, idle, stalls};
 use crate::error::{StartError, StepError};
@@ -29,7 +30,7 @@ use crate::linux::state::budget::Budget;
 use crate::linux::state::stalls::Stalls;
 use crate::linux::state::streams::Streams;
 use crate::linux::state::tasks::Tasks;
-use crate::linux::state::thread::{State, Thread};
+use crate::linux::state::thread::State;
 use crate::linux::state::tree::{Scheduler, Spinning, Tree};
 use crate::linux::state::{readiness, syncs};
 use crate::machine::SyncMode;
@@ -61,7 +62,7 @@ impl Tree {
         let mut tree = Tree {
             tasks,
             scheduler: Scheduler::new(seed, root, shared_cpu),
-            clock: Clock::new(program.unix_time_ns),
+            clock: Clock::new(program.unix_time_ns, program.is_refined),
             page: program.has_clock_page.then(ClockPage::new).and_then(Result::ok),
             timers: Default::default(),
             futexes: Default::default(),
@@ -84,7 +85,7 @@ impl Tree {
             program,
         };
         // Dropping the tree kills the program.
-        if family::prepare_program(&mut tree, root).map_err(io::Error::from)? {
+        if family::prepare_program(&mut tree, root).map_err(|it| with_limit(it.into()))? {
             Ok(tree)
         } else {
             Err(StartError::Not64Bit { path: tree.program.path.clone() })
@@ -105,11 +106,11 @@ impl Tree {
         );
         self.counters.steps += 1;
         stalls::begin_step(self, now_ns);
-        self.clock.now_ns = now_ns;
+        self.advance_clock(now_ns);
         self.storage.data_files.started_ns.get_or_insert(self.clock.unix_time_ns());
-        self.update_clock_page();
         syncs::track(self, |disk| disk.advance(now_ns));
         if let Some(machine) = &mut self.machine {
+            machine.share_volumes();
             machine.changes_before_step = machine.inodes.changes;
         }
         self.streams.add_input(input);
@@ -135,6 +136,11 @@ impl Tree {
             self.streams.printed_ns = Some(now_ns);
         }
         output.append(printed);
+        self.machine.iter_mut().for_each(PrivateMachine::share_volumes);
+        if self.counters.stdout_bytes > 0 || self.net.as_ref().is_some_and(Stack::is_communicating)
+        {
+            self.report_outside_state();
+        }
         result
     }
 
@@ -148,7 +154,7 @@ impl Tree {
             // The program was just started, the last step did not finish, or something has arrived.
             return Some(now_ns);
         }
-        let waits = self.tasks.threads.values().filter_map(Thread::deadline_ns);
+        let waits = self.tasks.agenda.next_deadline_ns().into_iter();
         let waits = waits.chain(self.net.as_ref().and_then(|stack| stack.deadline_ns(now_ns)));
         waits.chain(self.timers.deadline_ns()).chain(self.storage.deadline_ns(now_ns)).min()
     }
@@ -306,6 +312,17 @@ impl Tree {
             stack.refuse_datagram(local, remote);
         }
     }
+}
+
+/// Names a limit on the address space, if that may be why a program could not be prepared.
+fn with_limit(error: io::Error) -> io::Error {
+    let is_limited = getrlimit(Resource::As).current.is_some();
+    if error.kind() != io::ErrorKind::OutOfMemory || !is_limited {
+        return error;
+    }
+    io::Error::other(
+        "virtual time reserves more address space than `ulimit -v` allows. Remove that limit",
+    )
 }
 
 impl Drop for Tree {

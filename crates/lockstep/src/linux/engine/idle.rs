@@ -57,17 +57,15 @@ pub(super) fn run_until_idle(tree: &mut Tree) -> Result<(), StepError> {
 
 /// Whether a thread waits to retry a call, or for a change of memory.
 fn has_rare_wait(tree: &Tree) -> bool {
-    tree.tasks.threads.values().any(|it| matches!(it.event(), Some(Event::Change | Event::Spin(_))))
-}
-
-fn is_due(tree: &Tree, thread: &Thread) -> bool {
-    thread.deadline_ns().is_some_and(|ns| ns <= tree.clock.now_ns)
+    let is_rare = |it: &Thread| matches!(it.event(), Some(Event::Change | Event::Spin(_)));
+    !tree.tasks.find_polled(is_rare).is_empty()
 }
 
 /// Whether this step only wakes threads that wait for nothing outside the program. If so, files are
 /// polled only after their turns.
 fn wakes_only(tree: &Tree) -> bool {
-    let mut due = tree.tasks.threads.values().filter(|it| is_due(tree, it)).peekable();
+    let mut due =
+        tree.tasks.agenda.due(tree.clock.now_ns).map(|id| tree.tasks.thread(id)).peekable();
     due.peek().is_some()
         && due.all(|it| matches!(it.event(), Some(Event::Sleep | Event::Pause | Event::Futex)))
 }
@@ -76,11 +74,12 @@ fn wakes_only(tree: &Tree) -> bool {
 /// checked now.
 fn unchecked(tree: &mut Tree, is_kind: impl Fn(&Event) -> bool) -> Vec<Id> {
     let epoch = tree.scheduler.epoch;
-    let found = tree.tasks.threads.iter_mut().filter_map(|(&id, thread)| {
-        let park = thread.park_mut().filter(|park| is_kind(&park.wait.event))?;
-        (std::mem::replace(&mut park.checked_in_epoch, epoch) < epoch).then_some(id)
+    let mut found = tree.tasks.find_polled(|thread| thread.event().is_some_and(&is_kind));
+    found.retain(|&id| {
+        let park = tree.tasks.thread_mut(id).park_mut();
+        park.is_some_and(|park| std::mem::replace(&mut park.checked_in_epoch, epoch) < epoch)
     });
-    found.collect()
+    found
 }
 
 fn poll_sockets(tree: &mut Tree) -> Result<(), StepError> {
@@ -99,7 +98,7 @@ fn poll_sockets(tree: &mut Tree) -> Result<(), StepError> {
 
 /// Whether a thread that was blocked in the kernel has returned. Waits while one may be about to.
 fn check_blocked_threads(tree: &mut Tree) -> Result<bool, StepError> {
-    let blocked = tree.tasks.find(|thread| matches!(thread.state, State::InKernel { .. }));
+    let blocked = tree.tasks.find_polled(|thread| matches!(thread.state, State::InKernel { .. }));
     if blocked.is_empty() {
         return Ok(false);
     }
@@ -128,6 +127,7 @@ fn check_blocked_threads(tree: &mut Tree) -> Result<bool, StepError> {
 }
 
 fn poll_files(tree: &mut Tree) -> bool {
+    readiness::check_registrations(tree);
     let waiting = unchecked(tree, |event| matches!(event, Event::Files(_)));
     if !waiting.is_empty() {
         await_forks();
@@ -140,6 +140,7 @@ fn poll_files(tree: &mut Tree) -> bool {
         }
         tree.make_ready(id, Resume::Dispatch);
     }
+    readiness::register_long_waits(tree, &waiting);
     !ready.is_empty()
 }
 
@@ -190,7 +191,7 @@ fn check_signals_from_files(tree: &mut Tree) -> bool {
 /// Ends the waits and syncs, and fires the timers, that are due. Returns whether there was one.
 fn fire_due(tree: &mut Tree) -> bool {
     let now_ns = tree.clock.now_ns;
-    let mut due = tree.tasks.find(|thread| is_due(tree, thread));
+    let mut due = Vec::from_iter(tree.tasks.agenda.due(now_ns));
     due.sort_by_key(|&id| {
         tree.tasks.thread(id).park().map(|it| (it.wait.deadline.map(|it| it.ns), it.sequence))
     });
@@ -221,7 +222,9 @@ fn fire_due(tree: &mut Tree) -> bool {
 
 /// Records whether the idle program rests by itself, or has a thread that was made to.
 fn note_rest(tree: &mut Tree) {
-    if tree.tasks.threads.values().filter_map(Thread::park).any(|park| park.wait.is_forced()) {
+    let is_forced = |thread: &Thread| thread.park().is_some_and(|park| park.wait.is_forced());
+    let is_restless = !tree.tasks.find_polled(is_forced).is_empty();
+    if is_restless {
         tree.spinning.since_ns.get_or_insert(tree.clock.now_ns);
     } else {
         (tree.spinning.since_ns, tree.spinning.workload) = (None, Workload::default());

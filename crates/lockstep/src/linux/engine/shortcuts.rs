@@ -17,7 +17,7 @@
 use nix::libc;
 
 use crate::linux::kernel::Id;
-use crate::linux::kernel::arch::{SHORTCUT_CALLS, Sysno, patch_call_site};
+use crate::linux::kernel::arch::{MAX_WAITERS, SHORTCUT_CALLS, Sysno, patch_call_site};
 use crate::linux::kernel::call::Call;
 use crate::linux::loader::clock_page::Permits;
 use crate::linux::models::futexes::{ANY, Word};
@@ -42,15 +42,21 @@ pub(super) fn permit(tree: &mut Tree, id: Id) {
     page.permit(Permits {
         thread: id,
         process: thread.process,
-        waiters: tree.futexes.private_addresses(tree.tasks.process(id).space).into_iter(),
+        waiters: tree
+            .futexes
+            .private_addresses(tree.tasks.process(id).space, MAX_WAITERS + 1)
+            .into_iter(),
         may_wake: !thread.spin.has_looped,
         may_read: may_use_files
             && tree.storage.data_files.watched_reads == 0
+            && !machine.is_some_and(|machine| machine.outside.awaits_read())
             && !tree.net.as_ref().is_some_and(Stack::has_readable_udp),
         may_read_input,
         // A simulated socket may have an error that the kernel does not know.
         may_read_empty: tree.net.is_none(),
-        private_prefixes: machine.and_then(|machine| machine.paths.private_prefixes),
+        private_prefixes: machine
+            .filter(|machine| !machine.outside.awaits_look())
+            .and_then(|machine| machine.paths.private_prefixes),
         may_stat_descriptors: machine.is_some_and(|machine| !machine.may_have_own_descriptors),
         empty_polls,
     });

@@ -26,7 +26,7 @@ pub(super) fn run(tree: &mut Tree, mut id: Id) -> Result<(), StepError> {
     if jobs::hold(tree, id) {
         return Ok(());
     }
-    let state = std::mem::replace(&mut tree.tasks.thread_mut(id).state, State::Running);
+    let state = tree.tasks.set_state(id, State::Running);
     spinning::grant_clock_reads(tree, id);
     shortcuts::permit(tree, id);
     let mut handled = begin(tree, id, state);

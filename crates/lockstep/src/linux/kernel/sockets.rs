@@ -110,10 +110,18 @@ pub(crate) fn is_stream(socket: &OwnedFd) -> bool {
 
 /// A socket's `SO_RCVTIMEO` or `SO_SNDTIMEO`; `None` if it waits forever.
 pub(crate) fn timeout_ns(socket: &OwnedFd, option: i32) -> Option<u64> {
-    use net::sockopt::Timeout::{Recv, Send};
-    let direction = if option == libc::SO_RCVTIMEO { Recv } else { Send };
-    let timeout = net::sockopt::socket_timeout(socket, direction).ok()??;
+    let timeout = net::sockopt::socket_timeout(socket, direction_of(option)).ok()??;
     Some(u64::try_from(timeout.as_nanos()).unwrap_or(u64::MAX))
+}
+
+pub(crate) fn set_timeout_ns(socket: &OwnedFd, option: i32, ns: u64) -> nix::Result<()> {
+    let timeout = Some(std::time::Duration::from_nanos(ns));
+    net::sockopt::set_socket_timeout(socket, direction_of(option), timeout).map_err(errno)
+}
+
+fn direction_of(option: i32) -> net::sockopt::Timeout {
+    use net::sockopt::Timeout::{Recv, Send};
+    if option == libc::SO_RCVTIMEO { Recv } else { Send }
 }
 
 /// Sets the size of a socket's send buffer, including the kernel's overhead.

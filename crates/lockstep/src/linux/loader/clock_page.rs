@@ -16,6 +16,7 @@ mod permits;
 mod vdso;
 
 use std::io;
+use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
 use nix::libc;
@@ -23,7 +24,7 @@ pub(crate) use permits::Permits;
 
 use super::shortcuts::map_areas;
 use crate::linux::kernel::arch::{
-    CALL_SITES, CLOCKS, MICROSECONDS, PAGE_ADDRESS, READS_LEFT, Sysno,
+    CALL_SITES, CLOCKS, MICROSECONDS, PAGE_ADDRESS, READS_LEFT, Sysno, TICKING, TICKS,
 };
 use crate::linux::kernel::injection::Injector;
 use crate::linux::kernel::memory::Memory;
@@ -52,7 +53,9 @@ impl ClockPage {
     }
 
     /// Sets the clocks. `ns_of` returns the reading of the clock with a given number, if it exists.
-    pub(crate) fn set(&self, ns_of: impl Fn(i32) -> Option<u64>) {
+    /// `ticking` has a bit for each clock that advances when it is read.
+    pub(crate) fn set(&self, ticking: u64, ns_of: impl Fn(i32) -> Option<u64>) {
+        self.page[TICKING].store(ticking, Relaxed);
         for clock in 0..CLOCKS {
             let (seconds, nanoseconds) =
                 ns_of(clock as i32).map_or((0, u64::MAX), |ns| (ns / NS_PER_S, ns % NS_PER_S));
@@ -61,6 +64,11 @@ impl ClockPage {
         }
         let time_of_day_ns = self.page[2 * libc::CLOCK_REALTIME as usize + 1].load(Relaxed);
         self.page[MICROSECONDS].store(time_of_day_ns / 1000, Relaxed);
+    }
+
+    /// The number of reads of a ticking clock, which the page adds to its value.
+    pub(crate) fn ticks(&self) -> &AtomicU64 {
+        &self.page[TICKS]
     }
 
     /// Grants the running thread as many clock reads as are certain not to trigger a pause.

@@ -14,7 +14,7 @@ use crate::linux::kernel::sockets;
 const EXEC_TIMEOUT_MS: u32 = 10_000;
 
 /// The lock that is held from the fork of a program until its exec.
-pub(super) fn forking() -> MutexGuard<'static, ()> {
+pub(crate) fn forking() -> MutexGuard<'static, ()> {
     static FORKING: Mutex<()> = Mutex::new(());
     // It guards nothing that a panic could leave half done.
     FORKING.lock().unwrap_or_else(PoisonError::into_inner)

@@ -1,4 +1,9 @@
 //! A program's clocks. Time does not advance while the program computes.
+//!
+//! But no two reads of a fine clock are equal on Linux, and programs rely on that for their ids. So
+//! each such read puts all clocks 1 ns ahead for good, as if the machine's oscillator were fast.
+
+use std::sync::atomic::AtomicU64;
 
 use nix::errno::Errno;
 use nix::libc;
@@ -6,8 +11,20 @@ use nix::libc;
 /// The value of the monotonic clocks at virtual time 0. Some runtimes treat 0 as "not set".
 const MONOTONIC_AT_START_NS: u64 = 1_000_000_000_000;
 
+const FINE_CLOCKS: u64 = 1 << libc::CLOCK_REALTIME
+    | 1 << libc::CLOCK_MONOTONIC
+    | 1 << libc::CLOCK_MONOTONIC_RAW
+    | 1 << libc::CLOCK_BOOTTIME
+    | 1 << libc::CLOCK_TAI;
+
 #[derive(Debug)]
 pub(crate) struct Clock {
+    /// A bit for each clock that ticks when it is read.
+    pub(crate) ticking: u64,
+    /// The ticks of earlier steps.
+    pub(crate) drift_ns: u64,
+    /// Those of this step, unless the clock page counts them.
+    pub(crate) ticks: AtomicU64,
     /// The virtual time since the start.
     pub(crate) now_ns: u64,
     unix_start_ns: u64,
@@ -41,17 +58,27 @@ impl Deadline {
 }
 
 impl Clock {
-    pub(crate) fn new(unix_start_ns: u64) -> Clock {
-        Clock { now_ns: 0, unix_start_ns, fault_offset_ns: 0, own_offset_ns: 0 }
+    pub(crate) fn new(unix_start_ns: u64, ticks: bool) -> Clock {
+        Clock {
+            ticking: if ticks { FINE_CLOCKS } else { 0 },
+            drift_ns: 0,
+            ticks: AtomicU64::new(0),
+            now_ns: 0,
+            unix_start_ns,
+            fault_offset_ns: 0,
+            own_offset_ns: 0,
+        }
     }
 
     pub(crate) fn monotonic_ns(&self) -> u64 {
-        MONOTONIC_AT_START_NS + self.now_ns
+        MONOTONIC_AT_START_NS + self.now_ns + self.drift_ns
     }
 
     pub(crate) fn unix_time_ns(&self) -> u64 {
         let offset_ns = self.fault_offset_ns.saturating_add(self.own_offset_ns);
-        self.unix_start_ns.saturating_add(self.now_ns).saturating_add_signed(offset_ns)
+        self.unix_start_ns
+            .saturating_add(self.now_ns + self.drift_ns)
+            .saturating_add_signed(offset_ns)
     }
 
     /// The value of a clock. CPU-time clocks return the virtual time since the program started.

@@ -8,11 +8,9 @@
 //!
 //! - `content`: the dirty sectors and the length of one file; `shadow`: finds those of a mapping;
 //! - `journal`: the changes of names and extended attributes; `rollback`: undoes them;
-//! - `survey`: describes what a power failure has lost;
-//! - `handle`: a reference to a file that does not depend on its name.
+//! - `survey`: describes what a power failure has lost.
 
 mod content;
-mod handle;
 mod journal;
 mod rollback;
 mod shadow;
@@ -26,10 +24,9 @@ use std::{fs, io, mem};
 
 use self::content::{Content, Length, MAX_SECTORS};
 pub(crate) use self::content::{Edit, WHOLE_FILE};
-use self::handle::{Handle, if_found};
 use self::journal::Journal;
 use self::survey::Survey;
-use super::machine::inodes::{FileKey, key_of};
+use super::handle::{FileKey, Handle, if_found, key_of};
 use super::rng::Rng;
 use crate::internal::losses::Loss;
 

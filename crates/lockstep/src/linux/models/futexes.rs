@@ -97,10 +97,10 @@ impl Futexes {
         count
     }
 
-    /// The addresses of the private words on which threads wait, in order of arrival.
-    pub(crate) fn private_addresses(&self, space: AddressSpace) -> Vec<u64> {
+    /// The addresses of the private words on which threads wait, oldest first, up to a limit.
+    pub(crate) fn private_addresses(&self, space: AddressSpace, limit: usize) -> Vec<u64> {
         let words = self.0.iter().map(|waiter| &waiter.word);
         let private = words.filter(|word| word.space == space && word.mapped_by.is_none());
-        private.map(|word| word.address).collect()
+        private.map(|word| word.address).take(limit).collect()
     }
 }

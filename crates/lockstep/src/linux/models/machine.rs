@@ -2,10 +2,12 @@
 //!
 //! - `paths`: where the paths that a program uses really are;
 //! - `inodes`: the numbers and times of its own files; `outside`: its use of other files;
+//! - `bytecode`: Python's cache;
 //! - `listing`: the order of directory entries;
 //! - `statistics`: the contents of `/proc` and other constants;
 //! - `objects`: System V objects; `users`: the names of its only user.
 
+pub(crate) mod bytecode;
 pub(crate) mod inodes;
 pub(crate) mod listing;
 pub(crate) mod objects;
@@ -20,20 +22,29 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, Write};
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use nix::sys::statvfs::statvfs;
 
-use self::inodes::{Inodes, Volume};
+use self::inodes::{Inodes, Volume, VolumeChanges};
 use self::listing::Order;
 use self::objects::Objects;
-use self::outside::OutsideFiles;
+use self::outside::{Authors, OutsideFiles};
 use self::paths::{Mount, MountKind, Mounts, Owner, Paths, as_path, bytes};
-use crate::internal::folders::{INODES, ROOT};
+use crate::internal::folders::{INODES, ROOT, TMP};
+use crate::internal::neighbors::Neighbors;
 use crate::machine::Machine;
 use crate::program::Program;
 
 /// The real disk's free space is checked again after this many bytes have been written.
 const UNCHECKED_BYTES: u64 = 1 << 20;
+
+/// What the machines of one run share.
+#[derive(Debug, Default)]
+struct Run {
+    volumes: Mutex<VolumeChanges>,
+    authors: Arc<Authors>,
+}
 
 /// Dropping it removes the machine's scratch directory and System V objects.
 #[derive(Debug)]
@@ -56,6 +67,11 @@ pub(crate) struct PrivateMachine {
     /// How many more bytes are known to fit on the real disk.
     room_bytes: u64,
     scratch: PathBuf,
+    /// Whether all that it changes is its own, except in the volumes.
+    pub(crate) copies_all: bool,
+    /// The real paths of the volumes.
+    volumes: Vec<PathBuf>,
+    run: Arc<Run>,
     /// The real path of the file that is never truncated.
     append_only: Option<PathBuf>,
 }
@@ -78,11 +94,12 @@ impl PrivateMachine {
         };
         let working = program.directory.as_deref().unwrap_or(Path::new(".")).canonicalize()?;
         let system = machine.folders.system.as_ref();
+        let copies_all = system.is_some_and(|system| system.copies_all);
         let (mut own, mut mounts) = (Vec::new(), Vec::new());
         own.extend(program.directory.as_ref().map(|_| (working.clone(), Volume::Disk)));
         for (visible, real, kind, volume) in [
             ("/dev/shm", scratch.join("shm"), MountKind::SharedMemory, Volume::SharedMemory),
-            ("/tmp", temporary.join("tmp"), MountKind::Temporary, Volume::Disk),
+            ("/tmp", temporary.join(TMP), MountKind::Temporary, Volume::Disk),
             match system {
                 Some(_) => ("", temporary.join(ROOT), MountKind::Root, Volume::of_real_root()?),
                 None => ("/var/tmp", temporary.join("var"), MountKind::Temporary, Volume::Disk),
@@ -93,8 +110,17 @@ impl PrivateMachine {
                 fs::remove_file(&real)?;
             }
             create_directory(&real, if kind == MountKind::Root { 0o755 } else { 0o1777 })?;
-            mounts.push(Mount::new(visible.as_ref(), &real, kind));
+            let mount = Mount::new(visible.as_ref(), &real, kind);
+            mounts.push(mount.copying_all(copies_all && kind != MountKind::SharedMemory));
             own.push((real, volume));
+        }
+        let mut volumes = Vec::new();
+        for (visible, real) in system.iter().flat_map(|system| &system.volumes) {
+            let real = real.canonicalize()?;
+            create_parents(visible, &temporary)?;
+            mounts.push(Mount::new(visible, &real, MountKind::Alias));
+            own.push((real.clone(), Volume::OfRun));
+            volumes.push(real);
         }
         if let Some((real, visible)) = &machine.alias {
             mounts.push(Mount::new(visible, &real.canonicalize()?, MountKind::Alias));
@@ -112,11 +138,15 @@ impl PrivateMachine {
             provided.extend(users::files());
         }
         let covered = temporary.join("covered");
+        let run: Option<Arc<Run>> = machine.folders.neighbors.as_ref().map(Neighbors::state);
+        let authors = run.as_ref().map(|run| Arc::clone(&run.authors));
+        let (run, table) = (run.unwrap_or_default(), temporary.join(INODES));
+        let inodes = Inodes::new(own, table, program.unix_time_ns, &mut lock(&run.volumes));
         Ok(PrivateMachine {
             append_only: machine.append_only.as_ref().map(|name| working.join(name)),
             paths: Paths::new(Mounts(mounts), &working, covered, provided, owner),
-            inodes: Inodes::new(own, temporary.join(INODES), program.unix_time_ns),
-            outside: OutsideFiles::default(),
+            inodes,
+            outside: OutsideFiles::new(authors, &machine.folders.role, &working),
             order: Order::new(program.seed),
             objects: Objects::default(),
             socket_prefix: system.map(|_| socket_prefix(&scratch)),
@@ -126,7 +156,22 @@ impl PrivateMachine {
             may_have_own_descriptors: false,
             room_bytes: 0,
             scratch,
+            copies_all,
+            volumes,
+            run,
         })
+    }
+
+    /// Keeps the status of the files in the volumes equal on all machines. Call it before and after
+    /// each step.
+    pub(crate) fn share_volumes(&mut self) {
+        if !self.volumes.is_empty() {
+            self.inodes.exchange(&mut lock(&self.run.volumes));
+        }
+    }
+
+    pub(crate) fn is_in_volume(&self, real: &[u8]) -> bool {
+        self.volumes.iter().any(|volume| as_path(real).starts_with(volume))
     }
 
     /// A real path that leads to `real`, and that ends in the same name as `named`.
@@ -164,10 +209,25 @@ impl PrivateMachine {
 
 impl Drop for PrivateMachine {
     fn drop(&mut self) {
+        self.share_volumes();
         self.inodes.store();
         // Nothing more can be done about files that can't be removed.
         let _result = fs::remove_dir_all(&self.scratch);
     }
+}
+
+/// A panic in another run leaves no shared state half changed.
+fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Gives a machine the directories above a volume, if the real machine lacks them. After its first
+/// start, that path might lead through a link of the program.
+fn create_parents(volume: &Path, temporary: &Path) -> io::Result<()> {
+    let Some(parent) = volume.parent().filter(|parent| !parent.exists()) else { return Ok(()) };
+    let root = if parent.starts_with("/tmp") { temporary.to_owned() } else { temporary.join(ROOT) };
+    let own = root.join(parent.strip_prefix("/").unwrap_or(parent));
+    if own.ancestors().any(Path::is_symlink) { Ok(()) } else { fs::create_dir_all(own) }
 }
 
 /// Returns its canonical path.

@@ -11,7 +11,8 @@ use nix::errno::Errno;
 
 use super::aio::{Completion, Contexts};
 use super::disk::{Disk, Flush, PowerFailure, Scope};
-use super::machine::inodes::{FileKey, Inodes};
+use super::handle::FileKey;
+use super::machine::inodes::Inodes;
 use super::machine::paths::{Mounts, as_path, shown};
 use super::rng::{Rng, Stream};
 use crate::internal::losses::Loss;

@@ -27,7 +27,7 @@ pub(crate) fn content(network: &Network, path: &[u8]) -> Option<Vec<u8>> {
         // Resolvers then default to the machine itself, which refuses the query at once.
         b"/etc/resolv.conf" => b"# There is no name server.\n".to_vec(),
         b"/etc/nsswitch.conf" => {
-            name_services(&fs::read_to_string("/etc/nsswitch.conf").unwrap_or_default())
+            name_services(network, &fs::read_to_string("/etc/nsswitch.conf").unwrap_or_default())
                 .into_bytes()
         }
         _ => return None,
@@ -63,9 +63,10 @@ fn hosts(network: &Network) -> String {
     text
 }
 
-/// Restricts host lookups to `/etc/hosts`. The other lines stay, so that users are still found.
-fn name_services(original: &str) -> String {
+/// Restricts host lookups to the simulation. The other lines stay, so that users are still found.
+fn name_services(network: &Network, original: &str) -> String {
     let others = original.lines().filter(|line| !line.trim_start().starts_with('#'));
     let others = others.filter(|line| !line.trim_start().starts_with("hosts"));
-    others.chain(["hosts: files"]).flat_map(|line| [line, "\n"]).collect()
+    let hosts = if network.asks_name_server { "hosts: files dns" } else { "hosts: files" };
+    others.chain([hosts]).flat_map(|line| [line, "\n"]).collect()
 }

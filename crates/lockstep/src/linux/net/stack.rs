@@ -142,6 +142,11 @@ impl Stack {
         Ok(())
     }
 
+    /// Whether the program has served a port, or has something to send.
+    pub(crate) fn is_communicating(&self) -> bool {
+        !self.served_ports.is_empty() || !self.events.is_empty() || !self.outgoing.is_empty()
+    }
+
     pub(crate) fn contains(&self, inode: Inode) -> bool {
         self.sockets.contains_key(&inode)
     }

@@ -166,7 +166,7 @@ impl Wiring {
 
 /// Returns a new socket, unless the supervisor is short of descriptors. It keeps a quarter of them
 /// for other uses, such as the copies that it makes to handle a call.
-pub(super) fn spare(socket: OwnedFd) -> nix::Result<OwnedFd> {
+pub(crate) fn spare(socket: OwnedFd) -> nix::Result<OwnedFd> {
     let (limit, _) = getrlimit(Resource::RLIMIT_NOFILE)?;
     // The kernel assigns the lowest free number.
     if (socket.as_raw_fd() as u64) < limit / 4 * 3 { Ok(socket) } else { Err(Errno::ENOBUFS) }

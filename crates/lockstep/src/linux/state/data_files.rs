@@ -30,6 +30,9 @@ pub(crate) fn expect_read(tree: &mut Tree, path: &Path) {
 
 /// Records a read from the file with this status, whose descriptor is the call's first argument.
 pub(crate) fn observe_read(tree: &mut Tree, request: &Request, status: &FileStat) {
+    if let Some(machine) = tree.machine.as_mut().filter(|_| status.st_size > 0) {
+        machine.outside.read_open_file((status.st_dev, status.st_ino));
+    }
     let watched_reads = &mut tree.storage.data_files.watched_reads;
     *watched_reads = watched_reads.saturating_sub(1);
     if is_unread(tree, status)
@@ -76,6 +79,13 @@ fn is_on_disk(tree: &Tree, status: &FileStat) -> bool {
 }
 
 impl Tree {
+    /// Reports the foreign state that the program has seen. Call it once that can have an effect:
+    /// until the program's first output, it may only be a toolchain's.
+    pub(crate) fn report_outside_state(&mut self) {
+        let findings = self.machine.as_mut().map(|machine| machine.outside.take_findings());
+        findings.into_iter().flatten().for_each(|notice| self.notice(notice));
+    }
+
     pub(crate) fn files_read(&self) -> BTreeSet<PathBuf> {
         let read = self.storage.data_files.read.values().map(|(path, _)| path.clone());
         read.chain(self.mapped_files()).filter_map(|path| self.in_directory(&path)).collect()

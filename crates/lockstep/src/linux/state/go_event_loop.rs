@@ -112,11 +112,14 @@ pub(crate) fn wake_monitor_if_needed(tree: &mut Tree, id: Id) {
         return;
     };
     go.ticks_due = TICKS_PER_HANDOVER;
-    let Some(monitor) = go.monitor else { return };
-    if let Some(park) = tree.tasks.threads.get_mut(&monitor).and_then(|it| it.park_mut())
-        && let (Event::Sleep, Some(deadline)) = (&park.wait.event, &mut park.wait.deadline)
-    {
+    let Some(monitor) = go.monitor.filter(|it| tree.tasks.threads.contains_key(it)) else { return };
+    let shortened = tree.tasks.change_wait(monitor, |thread| {
+        let sleep = thread.park_mut().filter(|park| matches!(park.wait.event, Event::Sleep))?;
+        let deadline = sleep.wait.deadline.as_mut()?;
         deadline.ns = deadline.ns.min(tree.clock.now_ns + SHORTEST_TICK_NS);
+        Some(())
+    });
+    if shortened.is_some() {
         // That sleep is the first of the ticks.
         event_loop(tree, id).map(GoLoop::next_sleep_ns);
     }

@@ -57,15 +57,18 @@ pub(crate) fn tick(tree: &Tree, request: &Request, length_ns: u64) -> Option<Tic
 /// Makes monitors wake at their next tick if another thread has had a turn since they fell asleep.
 pub(crate) fn resume_ticks(tree: &mut Tree) {
     let (now_ns, turns) = (tree.clock.now_ns, tree.counters.turns);
-    for thread in tree.tasks.threads.values_mut() {
-        if let Some(tick) = thread.tick.as_mut().filter(|it| it.turns < turns && !it.is_rest())
-            && let State::Parked(park) = &mut thread.state
-            && let (Event::Sleep, Some(deadline)) = (&park.wait.event, &mut park.wait.deadline)
-        {
-            let ticks = (now_ns - tick.began_ns) / tick.length_ns + 1;
-            deadline.ns = tick.began_ns + ticks * tick.length_ns;
-            (tick.turns, tick.idle) = (turns, 0);
-        }
+    let is_behind = |tick: Tick| tick.turns < turns && !tick.is_rest();
+    for id in tree.tasks.find_polled(|thread| thread.tick.is_some_and(is_behind)) {
+        tree.tasks.change_wait(id, |thread| {
+            if let Some(tick) = &mut thread.tick
+                && let State::Parked(park) = &mut thread.state
+                && let (Event::Sleep, Some(deadline)) = (&park.wait.event, &mut park.wait.deadline)
+            {
+                let ticks = (now_ns - tick.began_ns) / tick.length_ns + 1;
+                deadline.ns = tick.began_ns + ticks * tick.length_ns;
+                (tick.turns, tick.idle) = (turns, 0);
+            }
+        });
     }
 }
 

@@ -8,13 +8,19 @@ use nix::poll::{PollFd, PollFlags};
 use nix::sys::stat::fstat;
 
 use super::request::Request;
-use super::tree::Tree;
+use super::tree::{Scheduler, Tree};
 use super::wait::{Awaited, Event};
 use crate::linux::kernel::poll::{self, has_polled, poll_now};
 use crate::linux::kernel::ptrace::{self, Signals};
 use crate::linux::kernel::{Id, procfs};
+use crate::linux::loader::forks::await_forks;
 use crate::linux::net::socket::Snapshot;
 use crate::linux::net::stack::Stack;
+use crate::linux::net::wire::spare;
+
+/// A registration costs about as much as this many polls, and saves nothing for so few threads.
+const POLLS_BEFORE_REGISTRATION: u64 = 4;
+const MAX_POLLED_THREADS: usize = 4;
 
 /// The result of polling an awaited file.
 enum Polled {
@@ -126,6 +132,53 @@ pub(crate) fn ready_threads(tree: &mut Tree, waiting: &[Id]) -> Vec<Id> {
     let known: Vec<Option<bool>> = waiting.iter().map(result_of).collect();
     let mut is_ready = |id, known: Option<bool>| known.unwrap_or_else(|| poll_thread(tree, id));
     waiting.iter().zip(known).filter(|&(&id, known)| is_ready(id, known)).map(|it| *it.0).collect()
+}
+
+/// Of these threads, which have just been polled, leaves those that keep waiting to the kernel. It
+/// can't watch a signalfd for another process.
+pub(crate) fn register_long_waits(tree: &mut Tree, polled: &[Id]) {
+    let is_worthwhile = polled.len() > MAX_POLLED_THREADS || tree.tasks.agenda.has_registrations();
+    if !tree.program.is_refined || tree.signals.read_from_files != 0 || !is_worthwhile {
+        return;
+    }
+    for &id in polled {
+        let Some(park) = tree.tasks.thread_mut(id).park_mut() else { continue };
+        park.empty_polls += 1;
+        // Attempts become rare for a wait that can't stay registered.
+        let is_due =
+            park.empty_polls >= POLLS_BEFORE_REGISTRATION && park.empty_polls.is_power_of_two();
+        if is_due && let Some(files) = awaited_files(tree, id) {
+            tree.tasks.agenda.register(id, files);
+        }
+    }
+}
+
+/// Copies of the descriptors that a thread waits for, with their events.
+fn awaited_files(tree: &Tree, id: Id) -> Option<Vec<(OwnedFd, i16)>> {
+    let thread = tree.tasks.thread(id);
+    let (Event::Files(files), request) = (thread.event()?, thread.request.as_ref()?) else {
+        return None;
+    };
+    let copy = |file: &Awaited| match *file {
+        Awaited::Descriptor(descriptor, events) | Awaited::Connection(descriptor, events, _) => {
+            Some((spare(tree.tasks.copy(request, descriptor).ok()?).ok()?, events))
+        }
+        Awaited::Copy(ref file, events) => Some((spare(file.try_clone().ok()?).ok()?, events)),
+        Awaited::Input => None,
+    };
+    files.iter().map(copy).collect()
+}
+
+/// Makes the registered threads whose files may be ready polled ones again.
+pub(crate) fn check_registrations(tree: &mut Tree) {
+    let Scheduler { epoch, registrations_checked_in, .. } = &mut tree.scheduler;
+    let is_unchecked = std::mem::replace(registrations_checked_in, *epoch) < *epoch;
+    if tree.signals.read_from_files != 0 {
+        tree.tasks.agenda.unregister_all();
+    } else if is_unchecked && tree.tasks.agenda.has_registrations() {
+        await_forks();
+        tree.tasks.agenda.unregister_ready();
+    }
 }
 
 /// Like [`is_ready`], but also makes the thread's next poll cheaper.

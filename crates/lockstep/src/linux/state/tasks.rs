@@ -9,8 +9,9 @@ use std::sync::OnceLock;
 
 use nix::unistd::{Pid, getpgid, getsid};
 
+use super::agenda::Agenda;
 use super::request::Request;
-use super::thread::{Thread, TracedProcess};
+use super::thread::{State, Thread, TracedProcess};
 use crate::linux::kernel::memory::Memory;
 use crate::linux::kernel::{Error, Id, Result, Tid, errno_of, procfs, sys};
 use crate::linux::loader::inbox::Inbox;
@@ -28,6 +29,7 @@ const NO_TID: Tid = FIRST_ID;
 #[derive(Debug)]
 pub(crate) struct Tasks {
     pub(crate) threads: BTreeMap<Id, Thread>,
+    pub(crate) agenda: Agenda,
     pub(crate) processes: BTreeMap<Id, TracedProcess>,
     /// The processes that have ended, and that their parents have not reaped yet.
     ended: BTreeMap<Id, TracedProcess>,
@@ -48,6 +50,7 @@ impl Tasks {
         Tasks {
             threads: BTreeMap::from([(root, Thread::new(tid, root, 0))]),
             processes: BTreeMap::from([(root, TracedProcess::new(tid, pidfd, 0))]),
+            agenda: Agenda::default(),
             ended: BTreeMap::new(),
             former: Vec::new(),
             root,
@@ -74,6 +77,29 @@ impl Tasks {
 
     pub(crate) fn thread_mut(&mut self, id: Id) -> &mut Thread {
         self.threads.get_mut(&id).expect("a thread that has the turn is known")
+    }
+
+    /// Returns the thread's previous state.
+    pub(crate) fn set_state(&mut self, id: Id, state: State) -> State {
+        self.change_wait(id, |thread| std::mem::replace(&mut thread.state, state))
+    }
+
+    /// Every change of a thread's state or deadline must be made here, for the agenda.
+    pub(crate) fn change_wait<T>(&mut self, id: Id, change: impl FnOnce(&mut Thread) -> T) -> T {
+        let thread = self.threads.get_mut(&id).expect("the thread is known");
+        self.agenda.remove(id, thread);
+        let result = change(thread);
+        self.agenda.add(id, thread);
+        result
+    }
+
+    pub(crate) fn remove_thread(&mut self, id: Id) -> Option<Thread> {
+        self.threads.remove(&id).inspect(|thread| self.agenda.remove(id, thread))
+    }
+
+    /// Like [`find`](Self::find), among the threads whose waits are polled.
+    pub(crate) fn find_polled(&self, is_wanted: impl Fn(&Thread) -> bool) -> Vec<Id> {
+        self.agenda.polled.iter().copied().filter(|&id| is_wanted(self.thread(id))).collect()
     }
 
     /// The process of a thread.

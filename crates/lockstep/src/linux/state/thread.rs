@@ -120,6 +120,8 @@ pub(crate) struct Park {
     pub(crate) signals: Signals,
     /// Whether it is known that no signal is pending for a signalfd. A new signal clears this.
     pub(crate) is_without_signals: bool,
+    /// How often its files have been polled in vain.
+    pub(crate) empty_polls: u64,
 }
 
 impl Thread {

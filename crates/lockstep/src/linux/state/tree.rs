@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 use std::os::fd::OwnedFd;
 use std::process::ExitStatus;
 use std::rc::Rc;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 
 use nix::sys::stat::fstat;
 
@@ -85,6 +87,8 @@ pub(crate) struct Scheduler {
     pub(crate) rng: Rng,
     /// Counts turns, and other events that may end a wait.
     pub(crate) epoch: u64,
+    /// The epoch in which the kernel was last asked about the registered waits.
+    pub(crate) registrations_checked_in: u64,
     /// Whether the thread that had the last turn has woken another one, or created it.
     pub(crate) has_woken: bool,
     /// The thread that had the last turn.
@@ -131,6 +135,7 @@ impl Scheduler {
             interrupted: None,
             rng: Rng::new(seed, Stream::Schedule),
             epoch: 0,
+            registrations_checked_in: 0,
             has_woken: false,
             last: root,
             straggler: None,
@@ -193,20 +198,25 @@ impl Tree {
             thread.signals_seen = u64::MAX;
         }
         self.signals.needs_check |= thread.signals_seen != self.signals.sent;
-        thread.state = State::Parked(Park {
+        let park = Park {
             wait,
             sequence: self.scheduler.parks,
             checked_in_epoch: self.scheduler.epoch,
             signals: 0,
             is_without_signals: false,
-        });
+            empty_polls: 0,
+        };
+        self.tasks.set_state(id, State::Parked(park));
     }
 
     /// Ends a thread's wait, if it has one, and queues it for a turn.
     pub(crate) fn make_ready(&mut self, id: Id, resume: Resume) {
-        let Some(thread) = self.tasks.threads.get_mut(&id) else { return };
+        if !self.tasks.threads.contains_key(&id) {
+            return;
+        }
         let mut is_queued = false;
-        if let State::Parked(park) = std::mem::replace(&mut thread.state, State::Ready(resume)) {
+        if let State::Parked(park) = self.tasks.set_state(id, State::Ready(resume)) {
+            let thread = self.tasks.thread_mut(id);
             is_queued = park.signals != 0;
             if let Some(request) = thread.request.as_mut().filter(|_| !park.wait.is_forced()) {
                 request.deadline = park.wait.deadline;
@@ -253,9 +263,11 @@ impl Tree {
         let before_ns = self.clock.unix_time_ns();
         change(&mut self.clock);
         let forward_ns = self.clock.unix_time_ns().wrapping_sub(before_ns) as i64;
-        let parks = self.tasks.threads.values_mut().filter_map(|thread| thread.park_mut());
-        for deadline in parks.filter_map(|park| park.wait.deadline.as_mut()) {
-            deadline.follow_jump(forward_ns, self.clock.now_ns);
+        for id in Vec::from_iter(self.tasks.agenda.due(u64::MAX)) {
+            self.tasks.change_wait(id, |thread| {
+                let deadline = thread.park_mut().and_then(|park| park.wait.deadline.as_mut());
+                deadline.into_iter().for_each(|it| it.follow_jump(forward_ns, self.clock.now_ns));
+            });
         }
         if forward_ns != 0 && self.timers.awaits_jump() {
             let how = "its clock jumped while it had a timer with TFD_TIMER_CANCEL_ON_SET; Linux \
@@ -266,9 +278,28 @@ impl Tree {
         self.update_clock_page();
     }
 
-    pub(crate) fn update_clock_page(&self) {
+    /// Begins a step at this virtual time.
+    pub(crate) fn advance_clock(&mut self, now_ns: u64) {
+        // A program may write to the page, and then only harms itself.
+        self.clock.drift_ns += self.ticks().swap(0, Relaxed).min(u32::MAX.into());
+        self.clock.now_ns = now_ns;
+        self.update_clock_page();
+    }
+
+    /// Reads a clock for the program, exactly as the clock page would.
+    pub(crate) fn read_clock(&self, clock: i32) -> nix::Result<u64> {
+        let is_ticking = self.clock.ticking.checked_shr(clock as u32).is_some_and(|it| it & 1 == 1);
+        let ticks = if is_ticking { self.ticks().fetch_add(1, Relaxed) } else { 0 };
+        Ok(self.clock.read(clock)?.saturating_add(ticks))
+    }
+
+    fn ticks(&self) -> &AtomicU64 {
+        self.page.as_ref().map_or(&self.clock.ticks, ClockPage::ticks)
+    }
+
+    fn update_clock_page(&self) {
         if let Some(page) = &self.page {
-            page.set(|clock| self.clock.read(clock).ok());
+            page.set(self.clock.ticking, |clock| self.clock.read(clock).ok());
         }
     }
 

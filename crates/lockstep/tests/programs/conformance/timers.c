@@ -237,3 +237,16 @@ CASE(timer_errors) {
     SHOW(timer_delete(timer));
     SHOW(set(timer, 0, HOUR, 0));
 }
+
+// A real clock may be coarser than its reads are quick, so a system call separates them.
+MACHINE_CASE(a_fine_clock_advances_without_a_wait) {
+    clockid_t clocks[] = {CLOCK_REALTIME, CLOCK_MONOTONIC, CLOCK_MONOTONIC_RAW, CLOCK_BOOTTIME};
+    for (int index = 0; index < COUNT(clocks); index++) {
+        int64_t first = read_clock(clocks[index]);
+        struct timespec called;
+        MUST(syscall(SYS_clock_gettime, clocks[index], &called));
+        CHECK(first < from_timespec(called));
+        reap(IN_CHILD(CHECK(from_timespec(called) < read_clock(clocks[index]))));
+        RECORD(read_clock(clocks[index]));
+    }
+}

@@ -288,3 +288,27 @@ CASE(socket_timeouts) {
     timeout.tv_usec = 1000000;
     SHOW(setsockopt(channel.reader, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout));
 }
+
+static Channel crowd[12], answers;
+static atomic_int arrivals;
+
+static void wait_in_the_crowd(void) {
+    int own = arrivals++;
+    if (own % 2) MUST(poll(&(struct pollfd){crowd[own].reader, POLLIN}, 1, -1));
+    MUST(read(crowd[own].reader, &(char){0}, 1));
+    MUST(write(answers.writer, &own, sizeof own));
+}
+
+// So many long waits are registered with the kernel, and no longer polled.
+CASE(each_of_many_long_waits_ends_by_its_own_event) {
+    answers = new_pipe();
+    for (int index = 0; index < COUNT(crowd); index++) crowd[index] = new_pipe();
+    for (int index = 0; index < COUNT(crowd); index++) start(wait_in_the_crowd);
+    for (int index = 0; index < 10; index++) nap();
+    for (int index = 0, woken; index < COUNT(crowd); index++) {
+        if (index % 3) put(crowd[index].writer);
+        else close(crowd[index].writer);
+        MUST(read(answers.reader, &woken, sizeof woken));
+        CHECK(woken == index);
+    }
+}

@@ -25,6 +25,10 @@ pub(crate) struct Definition {
     pub(crate) date: Option<String>,
     /// Hosts are containers since version 3.
     pub(crate) machine: MachineModel,
+    /// Whether all that a host writes is its own, as since version 4.
+    pub(crate) is_isolated: bool,
+    /// The folders that the hosts of a run share all the same, with their positions in the file.
+    pub(crate) volumes: Vec<(String, Range<usize>)>,
     /// The nodes, role by role. `None` if the plan chooses them.
     pub(crate) nodes: Option<Vec<NodeId>>,
     /// In the order of the file. A test is the last role, and its host follows the nodes.

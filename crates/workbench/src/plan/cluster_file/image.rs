@@ -2,6 +2,7 @@
 //! to be cleaned up after the last run.
 
 use std::fs::{self, File, Metadata};
+use std::io::{Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
@@ -28,7 +29,8 @@ type Entries = Vec<(PathBuf, Metadata, Content)>;
 
 enum Content {
     Directory,
-    File(Vec<u8>),
+    /// The parts that are not all zeros, by their offsets.
+    File(Vec<(u64, Vec<u8>)>),
     Link(PathBuf),
 }
 
@@ -66,14 +68,11 @@ fn read(root: &Path, total_bytes: &mut u64) -> io::Result<Entries> {
         children.compact_sort_by_key(fs::DirEntry::file_name);
         for child in children {
             let (path, metadata) = (directory.join(child.file_name()), child.metadata()?);
-            *total_bytes += metadata.len();
-            let content = if *total_bytes > MAX_BYTES {
-                return Err(io::Error::other("they take more than 1 GiB"));
-            } else if metadata.is_dir() {
+            let content = if metadata.is_dir() {
                 pending.push(path.clone());
                 Content::Directory
             } else if metadata.is_file() {
-                Content::File(fs::read(child.path())?)
+                Content::File(read_data(&child.path(), total_bytes)?)
             } else if metadata.is_symlink() {
                 Content::Link(fs::read_link(child.path())?)
             } else {
@@ -85,12 +84,41 @@ fn read(root: &Path, total_bytes: &mut u64) -> io::Result<Entries> {
     Ok(entries)
 }
 
+fn read_data(path: &Path, total_bytes: &mut u64) -> io::Result<Vec<(u64, Vec<u8>)>> {
+    const PART_BYTES: usize = 64 << 10;
+    let (file, zeros, mut parts) = (File::open(path)?, vec![0; PART_BYTES], Vec::new());
+    for offset in (0..file.metadata()?.len()).step_by(PART_BYTES) {
+        let mut part = Vec::new();
+        (&file).take(PART_BYTES as u64).read_to_end(&mut part)?;
+        if !zeros.starts_with(&part) {
+            *total_bytes += part.len() as u64;
+            parts.push((offset, part));
+        }
+        if *total_bytes > MAX_BYTES {
+            return Err(io::Error::other("they take more than 1 GiB"));
+        }
+    }
+    Ok(parts)
+}
+
+fn write_data(path: &Path, parts: &[(u64, Vec<u8>)], length: u64) -> io::Result<()> {
+    let (mut file, mut end) = (File::create(path)?, 0);
+    for (offset, part) in parts {
+        if *offset != end {
+            file.seek(SeekFrom::Start(*offset))?;
+        }
+        file.write_all(part)?;
+        end = offset + part.len() as u64;
+    }
+    if end < length { file.set_len(length) } else { Ok(()) }
+}
+
 /// With `is_exact`, the entries also get their owners and times.
 fn write(entries: &Entries, root: &Path, is_exact: bool) -> io::Result<()> {
-    for (path, _, content) in entries {
+    for (path, metadata, content) in entries {
         match content {
             Content::Directory => fs::create_dir(root.join(path))?,
-            Content::File(bytes) => fs::write(root.join(path), bytes)?,
+            Content::File(parts) => write_data(&root.join(path), parts, metadata.len())?,
             Content::Link(target) => symlink(target, root.join(path))?,
         }
     }

@@ -24,7 +24,7 @@ use crate::plan::numbered_nodes;
 use crate::plan::span::Span;
 
 /// The latest version of the format.
-const VERSION: i64 = 3;
+const VERSION: i64 = 4;
 /// The keys that a file without roles can't have.
 const NEED_ROLES: [&str; 10] = [
     "host",
@@ -62,7 +62,11 @@ impl Reader<'_> {
         let has = |key| document.get(key).is_some();
         self.has_roles = version == 2 || version > 2 && (has("host") || !has("server"));
         let hosts = if self.has_roles { "host" } else { "server" };
-        self.check_keys(document, "a cluster file", &["version", "date", hosts, "client", "test"])?;
+        self.check_keys(
+            document,
+            "a cluster file",
+            &["version", "date", "volumes", hosts, "client", "test"],
+        )?;
         let date = document.get("date").map(|value| self.date(value)).transpose()?;
         let tables = document.get(hosts).map(|value| self.table(value)).transpose()?;
         let tables = tables.filter(|tables| !tables.is_empty());
@@ -71,8 +75,13 @@ impl Reader<'_> {
             if self.has_roles { self.roles(tables)? } else { vec![self.only_role(tables)?] };
         let driver = self.driver(document, &mut roles)?;
         let machine = if version < 3 { MachineModel::Private } else { MachineModel::Container };
+        let (is_isolated, volumes) = (version >= 4, document.get("volumes"));
+        if let Some(volumes) = volumes.filter(|_| !is_isolated) {
+            return Err(self.error(volumes.span(), "`volumes` needs `version = 4`"));
+        }
+        let volumes = volumes.map(|value| self.names(value)).transpose()?.unwrap_or_default();
         let nodes = self.has_roles.then_some(self.nodes);
-        Ok(Definition { date, machine, nodes, roles, driver })
+        Ok(Definition { date, machine, is_isolated, volumes, nodes, roles, driver })
     }
 
     fn version(&self, document: &DeTable<'_>) -> Result<i64, Mistake> {

@@ -162,8 +162,8 @@ fn mistakes_have_a_line_and_a_column() {
         assert_eq!((mistake.line, mistake.column), position, "{lines}: {mistake}");
     }
     for (text, expected) in [
-        (CLIENT, "`version = 3`"),
-        ("future = true\nversion = 4", "newer version of Glomers"),
+        (CLIENT, "`version = 4`"),
+        ("future = true\nversion = 5", "newer version of Glomers"),
         ("version = 1\n[server]\nrun = 'a'", "under [server.NAME]"),
         ("version = 1\n[server.a]\nrun = 'a'", "[client]"),
         ("version = 1\n[client]\nrun = 'a'", "[server.NAME]"),

@@ -1,6 +1,8 @@
 //! What follows the exit of a host. Servers with the key `restart` are restarted, as by a service
 //! manager. Whether that excuses their exit is for the verdict to decide.
 
+use std::time::Duration;
+
 use glomers_node::Time;
 use glomers_world::{ExitReport, NoteKind, SpawnError, World};
 
@@ -12,14 +14,17 @@ use crate::run::servers::exit::Exit;
 
 /// A server that fails this many starts in a row, with no fault to explain it, stays down.
 const MAX_FAILED_STARTS: u32 = 5;
+const SIGABRT: i32 = 6;
 
 impl Cluster {
     /// Updates the state of a host that has exited. Returns the exit if the host stays down.
+    /// `backoff` is the least time until a restart.
     pub(crate) fn observe_exit(
         &mut self,
         world: &mut World,
         mut exit: ExitReport,
         is_after_fault: bool,
+        backoff: Duration,
     ) -> Option<ExitReport> {
         let Some(index) = self.hosts.iter().position(|host| host.name == exit.node) else {
             return Some(exit);
@@ -32,13 +37,14 @@ impl Cluster {
         if host.process == Some(exit.host) {
             host.state = State::Down;
         }
-        // Exiting is a correct response to a failed sync or write.
-        if host.disk_state.has_failed_call {
+        // Exiting is a correct response to a failed sync or write, and so is an abort.
+        if host.disk_state.has_failed_call && exit.status.signal().is_none_or(|it| it == SIGABRT) {
             world.add_note(exit.host, NoteKind::ExitAfterFailedSync);
             self.restart(world, index);
             return None;
         }
         let Kind::Server { restart: Some(delay) } = host.kind else { return Some(exit) };
+        let delay = delay.max(backoff);
         let restart = Restart {
             host: exit.node.clone(),
             started: host.started_at.since(Time::ZERO),

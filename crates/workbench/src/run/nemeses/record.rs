@@ -1,16 +1,31 @@
 //! Begins and ends the faults of a run, and records what each one did.
 
+use std::time::Duration;
+
 use glomers_check::Value;
 use glomers_node::Time;
 
 use super::fault::{Fault, Injection};
 use super::{FaultContext, InjectionId, Nemesis, Recorded, Step};
+use crate::plan::Plan;
+use crate::plan::service::TestRule;
 use crate::run::account::{Effect, InjectedFault, Omission};
 
 impl Nemesis {
     /// Records that an operation is in progress.
     pub(crate) fn observe_operation(&mut self) {
         self.active.iter().for_each(|(id, _)| self.injected[id.0].overlaps_operation = true);
+    }
+
+    /// How long a host that crashes now may stay down, so that a planned outage does not start it
+    /// hundreds of times: half as long as the outage has lasted, but not beyond its end.
+    pub(crate) fn backoff(&self, plan: &Plan, now: Time) -> Duration {
+        let is_planned = plan.revision >= 6 && plan.test_rules.contains(&TestRule::Outage);
+        let of_outage = self.active.first().filter(|_| is_planned).and_then(|(id, _)| {
+            let end = self.script.statement_of(*id)?.1?;
+            Some((now.since(self.record[id.0].start) / 2).min(end.since(now)))
+        });
+        of_outage.unwrap_or_default()
     }
 
     /// Ends the script at the time limit, and records what that leaves out.

@@ -46,8 +46,9 @@ pub(crate) const WRITE_FAILURE: Definition = Definition {
     doc: "makes single writes to a node's files fail; needs a program under virtual time",
     explanation: "\
 Each time, one node is chosen at random, and one of its next writes to its own files fails with
-ENOSPC. The writes after it succeed. A node may exit after such a failure: it is not blamed, and
-restarts at once. Together with `kill`, every node is restarted soon after its failures.
+ENOSPC, or with EIO if the file has the space. The writes after it succeed. A node may exit or abort
+after such a failure: it is not blamed, and restarts at once. Together with `kill`, every node is
+restarted soon after its failures.
 
 It finds errors that are ignored, and caches and logs that disagree after an error.",
     settings: &[],

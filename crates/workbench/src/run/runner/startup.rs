@@ -4,6 +4,8 @@ use std::ops::Range;
 use std::time::Duration;
 
 use glomers_node::Time;
+use glomers_world::internal::neighbors::Neighbors;
+use glomers_world::internal::surroundings;
 
 use super::{Runner, Stop};
 use crate::plan::Kind;
@@ -22,6 +24,9 @@ impl Runner<'_> {
     pub(super) fn start_nodes(&mut self) -> Result<(), Stop> {
         self.world.add_services_with(self.plan.has_stalest_reads);
         self.world.set_machine_model(self.plan.machine_model());
+        let surroundings = surroundings(&mut self.world);
+        surroundings.is_refined = self.plan.revision >= 6;
+        surroundings.neighbors = Some(Neighbors::default());
         self.world.set_stalling(stalling(&self.plan));
         if let Some(date) = self.plan.date {
             self.world.set_date(date.unix_time());

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{env, fs};
 
-use glomers_world::internal::plain_path;
+use glomers_world::internal::{behind_shim, plain_path};
 use glomers_world::{HostSpec, ProcessSpec};
 use serde::{Deserialize, Serialize};
 
@@ -53,23 +53,26 @@ pub(super) fn of_host(
 ) -> Result<Vec<ServerCommand>, Mistake> {
     let servers = definition.servers_on(scope.index).map(|(server, run, settings)| {
         let run = settings.bootstrap.as_ref().filter(|_| is_first_start).unwrap_or(run);
-        let command = resolve(file, run, &settings.environment, scope)?;
+        let command = resolve(file, definition, run, &settings.environment, scope)?;
         let address = scope.machine.address(scope.index).zip(settings.ready.port);
         let probe = address.map(|(ip, port)| SocketAddrV4::new(ip, port));
         Ok(ServerCommand { probe, ..command.of(server) })
     });
     let tasks = definition.tasks_on(scope.index);
-    servers.chain(tasks.map(|(name, task)| of_task(file, &name, &task, scope))).collect()
+    servers
+        .chain(tasks.map(|(name, task)| of_task(file, definition, &name, &task, scope)))
+        .collect()
 }
 
 /// The command of a task or a client. The file's arguments go to the one named [`RUN`].
 pub(super) fn of_task(
     file: &ClusterFile,
+    definition: &Definition,
     name: &str,
     task: &Task,
     scope: Scope<'_>,
 ) -> Result<ServerCommand, Mistake> {
-    let mut command = resolve(file, &task.run, &task.environment, scope)?;
+    let mut command = resolve(file, definition, &task.run, &task.environment, scope)?;
     if name == RUN {
         command.arguments.extend_from_slice(&file.arguments);
     }
@@ -79,13 +82,17 @@ pub(super) fn of_task(
 
 /// The `prepare` commands of a role. Each has those variables of its server that don't depend on a
 /// node.
-pub(super) fn preparations(file: &ClusterFile, role: &Role) -> Result<Vec<ServerCommand>, Mistake> {
+pub(super) fn preparations(
+    file: &ClusterFile,
+    definition: &Definition,
+    role: &Role,
+) -> Result<Vec<ServerCommand>, Mistake> {
     let scope = Scope::without_nodes(file.directory());
     let commands = role.servers.iter().filter_map(|server| {
         let mut variables = server.others.environment.variables.clone();
         variables.retain(|_, value| value.is_constant());
         let environment = Environment { variables, directory: None };
-        let command = resolve(file, server.prepare.as_ref()?, &environment, scope);
+        let command = resolve(file, definition, server.prepare.as_ref()?, &environment, scope);
         Some(command.map(|command| command.of(server)))
     });
     commands.collect()
@@ -106,6 +113,7 @@ impl ServerCommand {
 
 fn resolve(
     file: &ClusterFile,
+    definition: &Definition,
     command: &Command,
     Environment { variables, directory }: &Environment,
     scope: Scope<'_>,
@@ -116,6 +124,8 @@ fn resolve(
     let search_path = search_path.or_else(|| env::var_os("PATH")).unwrap_or_default();
     let program = find(&plain_path::decode(&arguments.remove(0)), scope.here, &search_path)
         .map_err(mistake)?;
+    // A shim would look for the project's version in the host's directory, and at each start.
+    let selected = definition.is_isolated.then(|| behind_shim(&program, scope.here)).flatten();
     let variables = variables.iter().map(|(name, value)| (name.clone(), value.text(scope)));
     let variables = variables.collect();
     let directory = directory.as_ref().map(|(path, span)| {
@@ -125,7 +135,7 @@ fn resolve(
     });
     Ok(ServerCommand {
         name: String::new(),
-        program,
+        program: selected.unwrap_or(program),
         arguments,
         variables,
         is_unprivileged: false,

@@ -22,7 +22,7 @@ pub(super) fn attribute(exit: &mut ExitReport, logs: &Logs) {
 /// The hint about a cluster that did not start. For an older file, it ends with the newer version.
 pub(crate) fn start_hint(hint: Option<&str>, machine: MachineModel) -> Option<String> {
     let version = (machine != MachineModel::Container)
-        .then_some("a packaged server may need `version = 3`, whose hosts are like containers.");
+        .then_some("a packaged server may need `version = 4`, whose hosts are like containers.");
     match (hint, version) {
         (Some(hint), Some(version)) => Some(format!("{hint} Also, {version}")),
         _ => hint.or(version).map(str::to_owned),

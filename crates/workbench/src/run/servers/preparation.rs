@@ -9,6 +9,7 @@ use std::time::Duration;
 use glomers_node::{CrashLoss, Time};
 use glomers_protocol::NodeId;
 use glomers_world::internal::folders::Folders;
+use glomers_world::internal::surroundings;
 use glomers_world::{
     ClockKind, Deviation, Journal, MachineModel, ProcessSpec, TcpOptions, World, WorldOptions,
 };
@@ -76,13 +77,16 @@ pub fn prepare_at(
 ) -> Result<Vec<String>, PrepareError> {
     let (mut images, mut warnings) = (Vec::new(), Vec::new());
     let definition = file.parse()?;
+    let failed = |what: &str, error| PrepareError::Failed(format!("can't copy {what}: {error}"));
+    let shared = folders::of(file, &definition, &launcher.directory, &[], None)?;
+    folders::create_volumes(&shared, &[]).map_err(|it| failed("the files of `volumes`", it))?;
     for (index, role) in definition.roles.iter().enumerate() {
         let mut launcher = launcher.clone();
         if index > 0 {
             launcher.directory.as_mut_os_string().push(format!("-{index}"));
         }
-        let commands = command::preparations(file, role)?;
-        let folders = folders::of(file, &commands, None);
+        let commands = command::preparations(file, &definition, role)?;
+        let folders = folders::of(file, &definition, &launcher.directory, &commands, None)?;
         for command in &commands {
             on_start(&command.name);
             warnings.extend(run(command, &folders, definition.machine, date, &launcher, signal)?);
@@ -92,9 +96,11 @@ pub fn prepare_at(
         } else {
             Image::read(&launcher.directory, definition.machine)
         };
-        images.push(image.map_err(|error| {
-            PrepareError::Failed(format!("can't copy the files that `prepare` created: {error}"))
-        })?);
+        images.push(image.map_err(|it| failed("the files that `prepare` created", it))?);
+    }
+    for (_, real) in shared.system.iter().flat_map(|system| &system.volumes) {
+        let image = Image::read(real, MachineModel::Private);
+        images.push(image.map_err(|it| failed("the files of `volumes`", it))?);
     }
     file.images = Some(images.into());
     Ok(warnings)
@@ -113,6 +119,13 @@ fn run(
     let mut world = World::new(options, Journal::hash_only());
     let node = NodeId::from("prepare");
     super::require_own_directory(&node, launcher).map_err(RunError::from)?;
+    if command.is_unprivileged {
+        std::fs::create_dir_all(&launcher.directory)
+            .and_then(|()| folders::give_away(&launcher.directory))
+            .map_err(|error| PrepareError::Failed(error.to_string()))?;
+    }
+    // The files of older versions must stay as they were when their runs were recorded.
+    surroundings(&mut world).is_refined = folders.system.as_ref().is_some_and(|it| it.copies_all);
     world.set_interrupt(signal);
     world.set_machine_model(machine);
     world.set_date(date.unwrap_or_default().unix_time());

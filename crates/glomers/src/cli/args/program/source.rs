@@ -141,6 +141,15 @@ pub(crate) fn missing_advice(path: &str, arguments: &[String]) -> String {
             .map(|directory| directory.join(name))
             .find(|file| file.is_file())
     };
+    match words.clone().take(2).collect::<Vec<_>>()[..] {
+        ["go", "run"] => {
+            return "Build the node, and pass ./node:\n  go build -o node .".to_owned();
+        }
+        ["cargo", "run"] => {
+            return "Build the node, and pass its path in target/debug:\n  cargo build".to_owned();
+        }
+        _ => {}
+    }
     // A web page has no PATH.
     if HAS_PROCESSES
         && let (Some(interpreter), Some(file)) = (words.next(), words.next())

@@ -40,6 +40,7 @@ pub(super) struct Stale {
 
 /// Checks the program at an absolute path, which runs with these arguments.
 pub(super) fn find(program: &Path, arguments: &[String]) -> Option<Stale> {
+    let program = &*program.canonicalize().ok()?;
     if program.ends_with("java") {
         return java(arguments.iter().map(String::as_str), Path::new("."));
     }

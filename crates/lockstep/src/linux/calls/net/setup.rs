@@ -1,9 +1,11 @@
 //! Creating, binding, connecting and accepting sockets.
 
 use std::collections::VecDeque;
+use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
 use nix::libc;
+use nix::sys::stat::fstat;
 
 use super::{refuse, simulated_argument};
 use crate::linux::calls::buffers::{
@@ -11,6 +13,7 @@ use crate::linux::calls::buffers::{
 };
 use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::poll::{WRITABLE, is_non_blocking};
+use crate::linux::kernel::sockets;
 use crate::linux::net::address::Family;
 use crate::linux::net::netlink;
 use crate::linux::net::socket::{Inode, State};
@@ -144,10 +147,28 @@ pub(crate) fn check_listener(tree: &mut Tree, listener: Inode) -> nix::Result<()
 pub(crate) fn accepted(tree: &mut Tree, request: &mut Request, listener: &Finish) -> Outcome {
     if let Ok(descriptor @ 0..) = i32::try_from(request.result()) {
         let near = tree.tasks.copy(request, descriptor)?;
+        let listening = tree.tasks.copy(request, request.int(0))?;
+        inherit_timeouts(tree, (listener.number, &listening), &near)?;
         let remote = encode_address(tree.stack().accepted(listener.number, &near)?);
         write_sized(request.memory, request.argument(1), request.argument(2), &remote)?;
     }
     request.as_executed()
+}
+
+/// Unlike a TCP socket, an accepted Unix socket does not get the timeouts of its listener.
+fn inherit_timeouts(
+    tree: &mut Tree,
+    listener: (Inode, &OwnedFd),
+    near: &OwnedFd,
+) -> nix::Result<()> {
+    for option in [libc::SO_RCVTIMEO, libc::SO_SNDTIMEO] {
+        let Some(ns) = sockets::timeout_ns(listener.1, option) else { continue };
+        sockets::set_timeout_ns(near, option, ns)?;
+        if let Some(&exact_ns) = tree.socket_timeouts.get(&(listener.0, option)) {
+            tree.socket_timeouts.insert((fstat(near)?.st_ino, option), exact_ns);
+        }
+    }
+    Ok(())
 }
 
 pub(crate) fn shut_down(tree: &mut Tree, request: &mut Request) -> Outcome {

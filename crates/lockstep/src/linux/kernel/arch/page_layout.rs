@@ -7,9 +7,13 @@ pub(crate) const CLOCKS: usize = 12;
 pub(crate) const MICROSECONDS: usize = 2 * CLOCKS;
 /// The number of clock reads left that need no system call.
 pub(crate) const READS_LEFT: usize = MICROSECONDS + 1;
+/// The set of the clocks that advance by 1 ns at each read, and the number of such reads since the
+/// clocks were set.
+pub(crate) const TICKING: usize = READS_LEFT + 1;
+pub(crate) const TICKS: usize = TICKING + 1;
 
 /// The id of the thread that has the turn, and the id of its process.
-pub(crate) const TURN: usize = READS_LEFT + 1;
+pub(crate) const TURN: usize = TICKS + 1;
 pub(crate) const PROCESS: usize = TURN + 1;
 /// The shortcuts that the thread may take, as a set of the following bits.
 pub(crate) const PERMITS: usize = PROCESS + 1;

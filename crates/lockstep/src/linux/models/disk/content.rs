@@ -12,14 +12,16 @@ use std::ops::Range;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
-use super::handle::{chunks_of, data_in, link_to, read_padded, with_write_access};
 use super::shadow::Shadow;
+use crate::linux::models::handle::{chunks_of, data_in, link_to, read_padded, with_write_access};
 use crate::linux::models::rng::Rng;
 
 /// No file is longer than the largest `off_t`.
 pub(crate) const WHOLE_FILE: Range<u64> = 0..i64::MAX as u64;
 /// The unit that a disk writes atomically.
 const SECTOR_BYTES: u64 = 512;
+/// The unit that Linux marks as dirty, and so writes again after a failed sync.
+const PAGE_BYTES: u64 = 4096;
 const ZEROS: [u8; SECTOR_BYTES as usize] = [0; SECTOR_BYTES as usize];
 /// The most sectors that are saved: 128 MiB. A file that reaches this must be written back.
 pub(super) const MAX_SECTORS: usize = 1 << 18;
@@ -137,7 +139,8 @@ impl Content {
         let range = aligned(range);
         let existing = range.start..range.end.min(length.next_multiple_of(SECTOR_BYTES));
         self.find_stores(&existing)?;
-        let rewritten = self.failed.range(sectors(&range)).map(|(&sector, _)| sector);
+        let pages = range.start / PAGE_BYTES * PAGE_BYTES..range.end.next_multiple_of(PAGE_BYTES);
+        let rewritten = self.failed.range(sectors(&pages)).map(|(&sector, _)| sector);
         for sector in rewritten.collect::<Vec<_>>() {
             self.failed.remove(&sector);
         }

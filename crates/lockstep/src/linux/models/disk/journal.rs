@@ -9,8 +9,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use super::handle::{Attributes, Handle, if_found};
-use crate::linux::models::machine::inodes::{FileKey, key_of};
+use crate::linux::models::handle::{Attributes, FileKey, Handle, if_found, key_of};
 use crate::linux::models::rng::Rng;
 
 /// A change holds descriptors, and each sync examines all changes. Beyond this number the oldest is

@@ -13,9 +13,8 @@ use nix::fcntl::{AT_FDCWD, AtFlags};
 use nix::sys::stat::{Mode, SFlag, mknod};
 use nix::unistd::linkat;
 
-use super::handle::{Handle, copy_data, if_found};
 use super::journal::{Change, Name};
-use crate::linux::models::machine::inodes::FileKey;
+use crate::linux::models::handle::{FileKey, Handle, copy_data, if_found};
 
 struct Rollback<'a> {
     scratch: &'a Path,

@@ -10,7 +10,7 @@ use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use super::handle::{copy_data, data_in, read_padded};
+use crate::linux::models::handle::{copy_data, data_in, read_padded};
 
 /// The content of a mapped file when it was last examined.
 #[derive(Debug)]

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::journal::{Change, Name};
 use crate::internal::losses::{Content, Loss};
-use crate::linux::models::machine::inodes::{FileKey, key_of};
+use crate::linux::models::handle::{FileKey, key_of};
 
 /// The state of real paths before the failure.
 #[derive(Debug, Default)]

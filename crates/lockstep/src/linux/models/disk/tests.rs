@@ -242,15 +242,15 @@ fn a_sync_of_a_range_covers_that_range_and_the_truncations() {
 }
 
 #[test]
-fn the_data_of_a_failed_sync_is_lost_unless_it_is_written_again() {
+fn the_data_of_a_failed_sync_is_lost_unless_its_page_is_written_again() {
     let mut test = Test::new();
-    test.write("log", 0, &[b'a'; 2 * 512]);
+    test.write("log", 0, &[b'a'; 2 * 4096]);
     let key = test.key("log");
     test.disk().fail_sync(key, &WHOLE_FILE).unwrap();
-    test.write("log", 0, &[b'b'; 512]);
-    test.write("log", 1024, &[b'c'; 512]);
+    test.write("log", 2000, b"a");
+    test.write("log", 2 * 4096, &[b'c'; 4096]);
     test.run("sync log, wait 60");
-    assert!(test.log_after(None) == [[b'b'; 512], [0; 512], [b'c'; 512]].concat());
+    assert!(test.log_after(None) == [[b'a'; 4096], [0; 4096], [b'c'; 4096]].concat());
 }
 
 #[test]

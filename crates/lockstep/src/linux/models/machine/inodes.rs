@@ -16,18 +16,15 @@ use nix::sys::stat::{UtimensatFlags, major, minor, utimensat};
 use nix::sys::time::TimeSpec;
 
 use super::replace_file;
+use crate::linux::models::handle::{FileKey, key_of};
 
 const NS_PER_S: i128 = 1_000_000_000;
 const FIRST_NUMBER: u64 = 1000;
 /// The first number on a real device, beyond those of its real files.
 const FIRST_UNUSED_NUMBER: u64 = 1 << 48;
 
-/// The real device and inode number of a file.
-pub(crate) type FileKey = (u64, u64);
-
-pub(crate) fn key_of(metadata: &Metadata) -> FileKey {
-    (metadata.dev(), metadata.ino())
-}
+/// The states that the files in the volumes of a run have had, oldest first.
+pub(super) type VolumeChanges = Vec<(FileKey, Inode)>;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Inodes {
@@ -42,6 +39,10 @@ pub(crate) struct Inodes {
     table: PathBuf,
     /// The number of changes since the program started.
     pub(crate) changes: u64,
+    /// The files in volumes that have changed since the last [exchange](Self::exchange), and the
+    /// length of the run's list of changes then.
+    unpublished: Vec<FileKey>,
+    published: usize,
 }
 
 /// A file system of the machine. Programs tell them apart by their device numbers: InnoDB does not
@@ -50,6 +51,8 @@ pub(crate) struct Inodes {
 pub(crate) enum Volume {
     Disk,
     SharedMemory,
+    /// The directories that the machines of a run share.
+    OfRun,
     /// The real device of a system folder, whose own and original files must appear to be on one.
     Real(u64),
 }
@@ -64,6 +67,7 @@ impl Volume {
         match self {
             Volume::Disk => (259, 255),
             Volume::SharedMemory => (259, 254),
+            Volume::OfRun => (259, 253),
             Volume::Real(device) => (major(device), minor(device)),
         }
     }
@@ -81,14 +85,31 @@ pub(crate) struct Inode {
 }
 
 impl Inodes {
-    /// Adopts the files below these directories.
-    pub(super) fn new(roots: Vec<(PathBuf, Volume)>, table: PathBuf, now_ns: u64) -> Inodes {
+    /// Adopts the files below these directories. `changes` are those in the run's volumes.
+    pub(super) fn new(
+        mut roots: Vec<(PathBuf, Volume)>,
+        table: PathBuf,
+        now_ns: u64,
+        changes: &mut VolumeChanges,
+    ) -> Inodes {
+        // The first machine adopts the files of the volumes for all.
+        roots.retain(|(_, volume)| *volume != Volume::OfRun || changes.is_empty());
         let stored = fs::read(&table).unwrap_or_default();
         let mut rows = stored.split(|&byte| byte == 0);
         let count = rows.next().and_then(parse).unwrap_or(0);
         let known: BTreeMap<_, _> = rows.filter_map(parse_row).collect();
         let (files, inherited) = Default::default();
-        let mut inodes = Inodes { files, inherited, count, roots, table, changes: 0 };
+        let mut inodes = Inodes {
+            files,
+            inherited,
+            count,
+            roots,
+            table,
+            changes: 0,
+            unpublished: Vec::new(),
+            published: 0,
+        };
+        inodes.exchange(changes);
         for (path, metadata, volume) in inodes.walk() {
             let modified = nanoseconds(metadata.mtime(), metadata.mtime_nsec());
             let changed = nanoseconds(metadata.ctime(), metadata.ctime_nsec());
@@ -96,7 +117,7 @@ impl Inodes {
             let is_real = (0..NS_PER_S).contains(&(changed - modified));
             let (key, modified) =
                 (key_of(&metadata), if is_real { now_ns.into() } else { modified });
-            inodes.inherited.insert(key, modified);
+            inodes.inherited.extend((volume != Volume::OfRun).then_some((key, modified)));
             if let Some(&(device, number, created, changed)) =
                 known.get(path.as_os_str().as_encoded_bytes())
             {
@@ -109,8 +130,19 @@ impl Inodes {
                 inodes.add(key, volume, modified);
             }
         }
+        inodes.roots.retain(|(_, volume)| *volume != Volume::OfRun);
+        inodes.exchange(changes);
         inodes.changes = 0;
         inodes
+    }
+
+    /// Learns what other machines have changed in the volumes, and publishes its own changes. Only
+    /// one machine runs at a time, so call it before and after each step.
+    pub(super) fn exchange(&mut self, changes: &mut VolumeChanges) {
+        self.files.extend(changes[self.published..].iter().copied());
+        let own = self.unpublished.drain(..).filter_map(|key| Some((key, *self.files.get(&key)?)));
+        changes.extend(own.filter(|(_, inode)| inode.volume == Volume::OfRun));
+        self.published = changes.len();
     }
 
     pub(crate) fn get(&self, key: FileKey) -> Option<&Inode> {
@@ -150,6 +182,9 @@ impl Inodes {
     pub(crate) fn change(&mut self, key: FileKey, now_ns: u64) -> Option<&mut Inode> {
         let inode = self.files.get_mut(&key)?;
         (inode.changed, self.changes) = (now_ns.into(), self.changes + 1);
+        if inode.volume == Volume::OfRun && self.unpublished.last() != Some(&key) {
+            self.unpublished.push(key);
+        }
         Some(inode)
     }
 
@@ -176,7 +211,7 @@ impl Inodes {
             let Some(inode) = self.get(key_of(&metadata)) else { continue };
             let Inode { number, created, changed, modified, .. } = *inode;
             let device = match inode.volume {
-                Volume::SharedMemory => continue,
+                Volume::SharedMemory | Volume::OfRun => continue,
                 Volume::Disk => 0,
                 Volume::Real(device) => device,
             };
@@ -194,8 +229,12 @@ impl Inodes {
     }
 
     fn add(&mut self, key: FileKey, volume: Volume, time: i128) {
-        let first = if let Volume::Real(_) = volume { FIRST_UNUSED_NUMBER } else { FIRST_NUMBER };
-        let number = first + self.count;
+        self.unpublished.extend((volume == Volume::OfRun).then_some(key));
+        let number = match volume {
+            Volume::Real(_) => FIRST_UNUSED_NUMBER + self.count,
+            Volume::OfRun => FIRST_NUMBER + (self.published + self.unpublished.len()) as u64,
+            Volume::Disk | Volume::SharedMemory => FIRST_NUMBER + self.count,
+        };
         let inode =
             Inode { volume, number, accessed: time, modified: time, changed: time, created: time };
         self.files.insert(key, inode);

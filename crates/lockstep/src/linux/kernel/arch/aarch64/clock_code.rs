@@ -14,7 +14,9 @@ use std::slice;
 use nix::libc;
 
 use super::{PAGE_ADDRESS, Registers};
-use crate::linux::kernel::arch::{CALL_SITES, CLOCKS, ClockCode, MICROSECONDS, READS_LEFT};
+use crate::linux::kernel::arch::{
+    CALL_SITES, CLOCKS, ClockCode, MICROSECONDS, READS_LEFT, TICKING, TICKS,
+};
 
 // The code is never run here: it is data, which is copied into programs.
 global_asm!(
@@ -35,6 +37,16 @@ global_asm!(
     "add x12, x10, w0, uxtw 4",
     "ldp x12, x13, [x12]",
     "tbnz x13, 63, 3f",
+    // x16 becomes 1 if the clock ticks, and else 0. The supervisor carries into the seconds.
+    "ldr x16, [x10, {ticking}]",
+    "lsr x16, x16, x0",
+    "and x16, x16, 1",
+    "ldr x17, [x10, {ticks}]",
+    "madd x13, x16, x17, x13",
+    "mov x15, 1000000000 & 0xffff",
+    "movk x15, 1000000000 >> 16, lsl 16",
+    "cmp x13, x15",
+    "b.hs 3f",
     "mov x14, x1",
     "b 2f",
     // int gettimeofday(struct timeval *x0, struct timezone *x1). All its callers count as one call
@@ -49,11 +61,15 @@ global_asm!(
     "ldr x12, [x10]",
     "ldr x13, [x10, {microseconds}]",
     "mov x14, x0",
+    "mov x16, 0",
     // Counts the read, and stores the time in x12 and x13 at the address in x14.
     "2: ldr x15, [x10, {reads_left}]",
     "subs x15, x15, 1",
     "b.lo 3f",
     "str x15, [x10, {reads_left}]",
+    "ldr x17, [x10, {ticks}]",
+    "add x17, x17, x16",
+    "str x17, [x10, {ticks}]",
     "add x15, x10, x15, lsl 4",
     "mov x9, sp",
     "str x11, [x15, {call_sites}]",
@@ -72,6 +88,8 @@ global_asm!(
     clocks = const CLOCKS,
     microseconds = const MICROSECONDS * 8,
     reads_left = const READS_LEFT * 8,
+    ticking = const TICKING * 8,
+    ticks = const TICKS * 8,
     call_sites = const CALL_SITES * 8,
     clock_gettime = const libc::SYS_clock_gettime,
     gettimeofday = const libc::SYS_gettimeofday,

@@ -14,7 +14,9 @@ use std::slice;
 use nix::libc;
 
 use super::{PAGE_ADDRESS, Registers};
-use crate::linux::kernel::arch::{CALL_SITES, CLOCKS, ClockCode, MICROSECONDS, READS_LEFT};
+use crate::linux::kernel::arch::{
+    CALL_SITES, CLOCKS, ClockCode, MICROSECONDS, READS_LEFT, TICKING, TICKS,
+};
 
 /// Counts a clock read by the caller in r8. If none is left, jumps to the next label 2. Clobbers
 /// only rcx.
@@ -50,7 +52,16 @@ global_asm!(
     "mov rdx, [r10 + rax + 8]",
     "test rdx, rdx",
     "js 2f",
+    // r11 becomes -1 if the clock ticks, and else 0. The supervisor carries into the seconds.
+    "bt dword ptr [r10 + {ticking}], edi",
+    "sbb r11, r11",
+    "mov rcx, [r10 + {ticks}]",
+    "and rcx, r11",
+    "add rdx, rcx",
+    "cmp rdx, 1000000000",
+    "jae 2f",
     count_read!(),
+    "sub [r10 + {ticks}], r11",
     "mov rax, [r10 + rax]",
     "mov [rsi], rax",
     "mov [rsi + 8], rdx",
@@ -104,6 +115,8 @@ global_asm!(
     clocks = const CLOCKS,
     microseconds = const MICROSECONDS * 8,
     reads_left = const READS_LEFT * 8,
+    ticking = const TICKING * 8,
+    ticks = const TICKS * 8,
     call_sites = const CALL_SITES * 8,
     clock_gettime = const libc::SYS_clock_gettime,
     gettimeofday = const libc::SYS_gettimeofday,

@@ -14,7 +14,7 @@ use super::layers::{Entry, Kind, Layer, Layers};
 use super::mounts::MountKind;
 use super::{Intent, as_path, shown};
 use crate::linux::kernel::errno_of;
-use crate::linux::models::machine::inodes::{FileKey, key_of};
+use crate::linux::models::handle::{FileKey, Handle, copy_data, key_of};
 use crate::outcome::Notice;
 
 /// Every host makes its copies again in every run.
@@ -99,7 +99,7 @@ impl Copier {
     ) -> nix::Result<Rc<Entry>> {
         let Layer::Original(index) = entry.layer else { unreachable!("only originals are copied") };
         let mount = &layers.mounts.0[index];
-        let is_temporary = mount.kind == MountKind::Temporary;
+        let is_temporary = mount.kind == MountKind::Temporary && mount.follows_links();
         let mut own =
             Entry { real: mount.own_path(&entry.visible), layer: Layer::Own, ..entry.clone() };
         if entry.kind == Kind::Missing {
@@ -111,7 +111,7 @@ impl Copier {
         let original = original.map_err(|error| errno_of(&error))?;
         let is_usable = layers.owner.may_use(from, &original);
         if original.is_file() && is_usable {
-            self.count(entry, original.len())?;
+            self.count(entry, original.len().min(original.blocks() * 512))?;
         }
         let provided = layers.provided.get(&entry.visible);
         let key = in_own_directory(to, || {
@@ -119,13 +119,12 @@ impl Copier {
                 (Kind::Directory | Kind::PrivateDirectory, _) => fs::create_dir(to)?,
                 (Kind::Link, _) => symlink(fs::read_link(from)?, to)?,
                 (_, Some(content)) => File::create_new(to)?.write_all(content)?,
-                _ if is_usable => {
-                    io::copy(&mut File::open(from)?, &mut File::create_new(to)?)?;
-                }
+                _ if is_usable => copy_data(&File::open(from)?, &File::create_new(to)?)?,
                 _ => drop(File::create_new(to)?),
             }
             layers.owner.take(to, &original);
             if entry.kind != Kind::Link {
+                let _unsupported = copy_attributes(from, to);
                 fs::set_permissions(to, original.permissions())?;
             }
             Ok(key_of(&to.symlink_metadata()?))
@@ -183,6 +182,13 @@ impl Copier {
             );
             self.notices.push(Notice::WrongResult { how });
         }
+    }
+}
+
+fn copy_attributes(from: &Path, to: &Path) -> io::Result<()> {
+    match Handle::follow(from)?.attributes()? {
+        attributes if attributes.is_empty() => Ok(()),
+        attributes => Handle::at(to)?.set_attributes(&attributes),
     }
 }
 

@@ -17,7 +17,7 @@ use rustix::fs::{Dir, FileType, Mode, OFlags};
 use super::mounts::{MountKind, Mounts, Treatment};
 use super::owner::Owner;
 use super::{PROCESSES, as_path};
-use crate::linux::models::machine::inodes::{FileKey, key_of};
+use crate::linux::models::handle::{FileKey, key_of};
 
 /// The supervisor would see other entries there than the program does.
 const KERNEL_FOLDERS: [&[u8]; 2] = [PROCESSES, b"/sys"];
@@ -32,7 +32,7 @@ pub(super) struct Layers {
     pub(super) provided: BTreeMap<Vec<u8>, Vec<u8>>,
     /// The directories that have been found, by their visible paths.
     directories: BTreeMap<Vec<u8>, Rc<Entry>>,
-    /// The temporary directories in which the program has used an original.
+    /// The temporary directories in which the program has used an original file.
     used: BTreeSet<usize>,
 }
 
@@ -161,7 +161,9 @@ impl Layers {
                 (visible.to_vec(), Layer::Shared, Kind::of(&as_path(visible).symlink_metadata()))
             }
             Ok((Treatment::Copy, kind)) => {
-                self.used.insert(index);
+                if kind == Kind::Other && parent.visible == self.mounts.0[index].visible {
+                    self.used.insert(index);
+                }
                 (visible.to_vec(), Layer::Original(index), kind)
             }
             _ if is_merged => (own, Layer::Own, Kind::Missing),
@@ -197,7 +199,8 @@ impl Layers {
         }
         // The real temporary directories differ in every run. But an interpreter finds the modules
         // beside a script by listing them.
-        if mount.kind == MountKind::Root || self.used.contains(&index) {
+        let is_temporary = mount.kind != MountKind::Root && directory.visible == mount.visible;
+        if !is_temporary || self.used.contains(&index) {
             entries.extend(read_directory(&directory.visible).into_iter().filter_map(|listed| {
                 let visible = [&directory.visible[..], &listed.name].join(&b'/');
                 let listed = match mount.follows_links() && listed.kind.is_symlink() {

@@ -25,6 +25,7 @@ const SYSTEM_FOLDERS: [&[u8]; 11] = [
 const VARIABLE_DATA: &[u8] = b"/var";
 /// Its files describe the real machine's processes.
 const RUNTIME_DATA: &[u8] = b"/run";
+const DEVICES: &[u8] = b"/dev";
 /// Servers change their defaults if they find this file.
 const DOCKER_MARK: &[u8] = b"/.dockerenv";
 
@@ -36,6 +37,8 @@ pub(crate) struct Mount {
     /// A canonical path.
     pub(super) real: Vec<u8>,
     pub(super) kind: MountKind,
+    /// Whether it copies the directories that its kind would share.
+    copies_all: bool,
 }
 
 /// What a mount does with the real machine's entries at its path.
@@ -68,7 +71,11 @@ pub(crate) struct Mounts(pub(crate) Vec<Mount>);
 impl Mount {
     /// `real` must be canonical.
     pub(crate) fn new(visible: &Path, real: &Path, kind: MountKind) -> Mount {
-        Mount { visible: bytes(visible), real: bytes(real), kind }
+        Mount { visible: bytes(visible), real: bytes(real), kind, copies_all: false }
+    }
+
+    pub(crate) fn copying_all(self, copies_all: bool) -> Mount {
+        Mount { copies_all, ..self }
     }
 
     /// The real path of the program's own entry at a visible path.
@@ -78,13 +85,16 @@ impl Mount {
 
     /// Whether a link counts as the file or the directory to which it leads.
     pub(super) fn follows_links(&self) -> bool {
-        self.kind != MountKind::Root
+        self.kind != MountKind::Root && !self.copies_all
     }
 
     /// Sockets, pipes and devices are always hidden, because they lead out of the machine.
     pub(super) fn treatment(&self, visible: &[u8], kind: FileType) -> Treatment {
         let is_in = |folder: &&[u8]| below(visible, folder).is_some();
         match self.kind {
+            _ if self.copies_all && (kind.is_dir() || kind.is_symlink()) && visible != DEVICES => {
+                Treatment::Copy
+            }
             MountKind::Root if kind.is_dir() => {
                 let is_copied = SYSTEM_FOLDERS.iter().any(is_in);
                 if is_copied { Treatment::Copy } else { Treatment::Share }

@@ -13,12 +13,17 @@ use nix::libc;
 use nix::unistd::{Whence, lseek};
 use rustix::fs::{Mode, OFlags, XattrFlags, getxattr, listxattr, removexattr, setxattr};
 
-use crate::linux::models::machine::inodes::{FileKey, key_of};
-
 /// Files are read in chunks of at most this size.
 const CHUNK_BYTES: u64 = 64 << 10;
 /// The kernel's limit for the value of an extended attribute, and for the list of their names.
 const MAX_ATTRIBUTE_BYTES: usize = 64 << 10;
+
+/// The real device and inode number of a file.
+pub(crate) type FileKey = (u64, u64);
+
+pub(crate) fn key_of(metadata: &Metadata) -> FileKey {
+    (metadata.dev(), metadata.ino())
+}
 
 /// The extended attributes of a file, by name.
 pub(super) type Attributes = Vec<(CString, Vec<u8>)>;

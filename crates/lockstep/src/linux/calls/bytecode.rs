@@ -1,0 +1,70 @@
+//! Answers Python's attempts to open [bytecode](crate::linux::models::machine::bytecode).
+
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
+
+use nix::errno::Errno;
+use nix::libc;
+
+use super::lookup;
+use crate::linux::kernel::{Result, arch};
+use crate::linux::loader::forks::forking;
+use crate::linux::models::handle::key_of;
+use crate::linux::models::machine::bytecode::{self, Module, Stamp};
+use crate::linux::models::machine::paths::{Intent, Resolved, as_path};
+use crate::linux::state::request::Request;
+use crate::linux::state::tree::Tree;
+
+/// The executable of the calling process, if that is a Python whose bytecode is provided.
+pub(super) fn interpreter(tree: &Tree, request: &Request) -> Option<PathBuf> {
+    let link = tree.program.is_refined.then(|| format!("/proc/{}/exe", request.tid()))?;
+    let program = fs::read_link(link).ok()?;
+    program.file_name()?.as_encoded_bytes().starts_with(b"python").then_some(program)
+}
+
+/// The content for a file that the program opens for reading, if that is missing or stale bytecode.
+pub(super) fn provide(
+    tree: &mut Tree,
+    request: &Request,
+    file: &Resolved,
+) -> Result<Option<Vec<u8>>> {
+    let Some(module) = Module::of(as_path(&file.visible)) else { return Ok(None) };
+    let Some(interpreter) = interpreter(tree, request) else { return Ok(None) };
+    if !module.is_plain() {
+        // Only its own tool can make it. A fresh checkout would not have it.
+        let machine = tree.private_machine();
+        let is_hidden = machine.copies_all && !machine.paths.is_own(&file.real);
+        return if is_hidden { Err(Errno::ENOENT.into()) } else { Ok(None) };
+    }
+    let Some((source, stamp)) = find_source(tree, request, &module) else { return Ok(None) };
+    if bytecode::is_current(as_path(&file.real), stamp) {
+        return Ok(None);
+    }
+    let Ok(text) = fs::read(as_path(&source.real)) else { return Ok(None) };
+    let has_traps = tree.program.has_virtual_counter;
+    Ok(module.compile(&interpreter, as_path(&source.visible), &text, stamp, |command| {
+        // The compiler would inherit the traps.
+        let _alone = forking();
+        arch::set_own_traps(false);
+        let child = command.spawn();
+        arch::set_own_traps(has_traps);
+        child
+    }))
+}
+
+fn find_source(
+    tree: &mut Tree,
+    request: &Request,
+    module: &Module<'_>,
+) -> Option<(Resolved, Stamp)> {
+    module.sources().into_iter().find_map(|path| {
+        let path = path.as_os_str().as_encoded_bytes();
+        let found =
+            lookup::resolve(tree, request, libc::AT_FDCWD, path, Intent::Read.into()).ok()??;
+        let file = as_path(&found.real).metadata().ok().filter(fs::Metadata::is_file)?;
+        let own = tree.private_machine().inodes.get(key_of(&file));
+        let modified_s = own.map_or(file.mtime(), |it| (it.modified / 1_000_000_000) as i64);
+        Some((found, [modified_s as u32, file.len() as u32]))
+    })
+}
