@@ -22,8 +22,10 @@ use clap::FromArgMatches;
 use clap::error::{ContextKind, ContextValue};
 use glomers_protocol::text;
 use glomers_workbench::executor::ExecuteError;
+use glomers_world::internal::folders::declare_results;
 use jiff::Timestamp;
 
+use self::args::Sources;
 use self::args::store::DEFAULT_STORE;
 use self::commands::CommandLine;
 #[cfg(feature = "nodes")]
@@ -61,6 +63,7 @@ fn run() -> Result<ExitStatus, CliError> {
     }
     if system::HAS_PROCESSES {
         show_warnings(command.is_search());
+        hide_results(&sources);
     }
     let prunes_store = command.prunes_store();
     // Run names have a resolution of one millisecond.
@@ -75,6 +78,20 @@ fn run() -> Result<ExitStatus, CliError> {
         delete_expired(store, &sources.limits.retention(), began, is_quiet);
     }
     Ok(status)
+}
+
+/// Hides the store and the file of `--out` from the nodes' listings. A folder of that name may also
+/// be a package of the project, and then stays.
+fn hide_results(sources: &Sources) {
+    let store = Path::new(sources.value("store").unwrap_or(DEFAULT_STORE));
+    let is_package = store
+        .read_dir()
+        .into_iter()
+        .flatten()
+        .flatten()
+        .any(|entry| entry.path().extension().is_some_and(|it| it != "html" && it != "json"));
+    let out = sources.value("out").map(Path::new);
+    declare_results(out.into_iter().chain((!is_package).then_some(store)));
 }
 
 impl CliError {

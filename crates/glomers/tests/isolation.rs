@@ -48,6 +48,14 @@ fn all_that_a_host_writes_is_its_own() {
 }
 
 #[test]
+fn a_listing_has_the_store_only_if_that_is_also_a_package() {
+    let Some(sandbox) = project() else { return };
+    test(&sandbox, "version = 4", "test -z $(ls | grep store)", "").expect_code(0);
+    sandbox.write("store/models.py", "");
+    test(&sandbox, "version = 4", "ls | grep store", "").expect_code(0);
+}
+
+#[test]
 fn disk_faults_reach_the_project() {
     let Some(sandbox) = project() else { return };
     sandbox.write("faults.txt", "at 1s for 100ms kill db-1");
@@ -60,7 +68,7 @@ fn disk_faults_reach_the_project() {
         test(&sandbox, "version = 4", &script, options).expect_code(code);
     }
     sandbox.write("faults.txt", "at 100ms for 1s fail write 1 on db-1");
-    let script = "(sleep 0.5; echo new >>data/state || echo refused) &";
+    let script = "(sleep 0.5; echo | tee data/state || echo refused) &";
     test(&sandbox, "version = 4", script, options).expect_code(0);
     assert!(sandbox.read("node-logs/db-1.log").contains("refused"));
 }
@@ -103,7 +111,8 @@ fn replicas_of_an_older_file_may_share_a_log_but_no_data() {
     let Some(sandbox) = project() else { return };
     test(&sandbox, "version = 3", "echo $1 >>data/log; cat data/state", "").expect_code(0);
     for look in ["cat", "test -e"] {
-        let script = format!("echo 1 >data/$1; sleep 0.1; {look} data/db-1");
+        let send = "bash -c 'echo >/dev/udp/test/9'";
+        let script = format!("echo 1 >data/$1; sleep 0.1; {look} data/db-1; {send}");
         test(&sandbox, "version = 3", &script, "").expect_code(2).expect_said(&["`version = 4`"]);
     }
 }

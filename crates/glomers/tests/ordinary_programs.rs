@@ -15,7 +15,7 @@ for line in sys.stdin:
     body |= {"id": [time.time_ns(), id(helper.__spec__)]} if body["type"] != "init_ok" else {}
     print(json.dumps({"src": request["dest"], "dest": request["src"], "body": body}), flush=True)
 "#;
-const TEST: &str = "test -w unique-ids --node-count 1 --time-limit 2 --seed 1";
+const TEST: &str = "test --virtual -w unique-ids --node-count 1 --time-limit 2 --seed 1";
 
 fn project() -> Option<Sandbox> {
     let sandbox =
@@ -38,7 +38,7 @@ fn a_fresh_checkout_gives_the_runs_of_a_used_one() {
     sandbox.write("helper.py", "SQUARES = [number**2 for number in range(9)]");
     let fresh = run_node(&sandbox, "venv/bin/python");
     assert!(!sandbox.path().join("__pycache__").exists());
-    compile(sandbox.path(), "venv/bin/python -m helper");
+    compile(sandbox.path(), "venv/bin/python -Em helper");
     assert!(sandbox.path().join("__pycache__").exists());
     assert_eq!(run_node(&sandbox, "venv/bin/python"), fresh);
 }
@@ -68,7 +68,7 @@ fn run_hosts(sandbox: &Sandbox, script: &str, faults: &str) -> Ended {
 fn after_a_disk_error_a_host_may_exit_or_abort_but_not_crash() {
     let Some(sandbox) = has_virtual_time().then(Sandbox::new) else { return };
     for (reaction, code) in [("exit 1", 0), ("kill -ABRT $$", 0), ("kill -SEGV $$", 1)] {
-        let script = format!("echo 1 >file; sleep 0.5; echo 2 >>file || {reaction}");
+        let script = format!("echo 1 >file; sleep 0.5; echo | tee file || {reaction}");
         run_hosts(&sandbox, &script, "# Lines end in CR.\rat 200ms for 1s fail write 1 on db-1")
             .expect_code(code);
     }
@@ -77,8 +77,9 @@ fn after_a_disk_error_a_host_may_exit_or_abort_but_not_crash() {
 #[test]
 fn space_that_a_file_has_does_not_run_out() {
     let Some(sandbox) = has_virtual_time().then(Sandbox::new) else { return };
-    for (redirection, error) in [("1<>", "Input/output error"), (">>", "No space left")] {
-        let script = format!("echo 1 >file; sleep 0.5; /bin/echo 2 {redirection}file || true");
+    for (write, error) in [("shred -xn1", "Input/output error"), ("echo | tee -a", "No space left")]
+    {
+        let script = format!("echo 1 >file; sleep 0.5; {write} file || true");
         run_hosts(&sandbox, &script, "at 200ms for 1s fail write 1 on db-1").expect_code(0);
         assert!(sandbox.read("node-logs/db-1.log").contains(error), "{error}");
     }

@@ -55,6 +55,20 @@ fn a_service_must_recover_from_an_outage_that_its_test_does_not_survive() {
 
 #[test]
 #[ignore = "takes long"]
+fn a_crashing_host_backs_off_during_an_outage() {
+    let worker = "[host.worker]\nneeds = ['store']\nrestart = true\nfaults = false\n\
+        run = 'bash -ec \"echo starting; while sleep 0.5; do : >/dev/tcp/store/7000; done\"'";
+    let Some(sandbox) = shop("", worker) else { return };
+    let has_outage = (0..9).any(|seed| {
+        sandbox.glomers(format!("sweep --cluster shop.toml --strategy outages --seed {seed}"));
+        sandbox.read("faults.txt").contains("70s kill store")
+    });
+    let starts = sandbox.read("node-logs/worker.log").matches("starting").count();
+    assert!(has_outage && (5..20).contains(&starts), "{has_outage}, {starts} starts");
+}
+
+#[test]
+#[ignore = "takes long"]
 fn a_finding_that_needs_a_power_failure_names_the_key_that_prevents_it() {
     let Some(sandbox) = shop("never-syncs", "") else { return };
     let said = ["an order is lost", "`volatile = true` in [host.store]"];

@@ -1,6 +1,7 @@
 //! What a private machine needs to know about its folders, beyond the program's own directory.
 
-use std::path::PathBuf;
+use std::path::{self, Path, PathBuf};
+use std::sync::OnceLock;
 
 use super::neighbors::Neighbors;
 
@@ -37,4 +38,21 @@ pub struct SystemFolders {
     /// The user who gets the copies if the caller is root, as if that user were the caller. By
     /// default, root's copies keep their owners.
     pub owner: Option<u32>,
+}
+
+static RESULTS: OnceLock<Vec<PathBuf>> = OnceLock::new();
+
+/// Declares where this process stores its results, which need not exist yet. Programs don't find
+/// them in a listing, since a run would then depend on earlier ones. Only the first call counts.
+pub fn declare_results<'a>(paths: impl Iterator<Item = &'a Path>) {
+    let as_listed = |path| {
+        let path = path::absolute(path).ok()?;
+        Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?))
+    };
+    RESULTS.get_or_init(|| paths.filter_map(as_listed).collect());
+}
+
+/// Whether a path is among [those](declare_results).
+pub fn is_result(path: &Path) -> bool {
+    RESULTS.get().is_some_and(|results| results.iter().any(|result| result == path))
 }

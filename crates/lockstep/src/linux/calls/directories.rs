@@ -7,10 +7,12 @@ use nix::unistd::{Whence, lseek};
 use rustix::fs::{Dir, FileType};
 
 use super::bytecode::interpreter;
+use crate::internal::folders::is_result;
 use crate::linux::kernel::procfs;
 use crate::linux::models::machine::bytecode;
 use crate::linux::models::machine::listing::{DirectoryEntry, END};
-use crate::linux::models::machine::paths::{PROCESSES, below};
+use crate::linux::models::machine::outside::CACHE_TAG;
+use crate::linux::models::machine::paths::{PROCESSES, as_path, below};
 use crate::linux::state::request::{Action, Outcome, Request};
 use crate::linux::state::tree::Tree;
 
@@ -38,10 +40,20 @@ pub(super) fn list(tree: &mut Tree, request: &mut Request) -> Outcome {
     if in_proc.is_none() && !machine.paths.is_own(&real) {
         machine.outside.list(&real);
     }
+    let visible = machine.paths.visible(&real).unwrap_or(real);
+    // Python keeps the names beside its modules in memory, so they affect its course.
+    let is_leftover = |name: &[u8]| {
+        let path = as_path(&visible).join(as_path(name));
+        let is_cache = || match name {
+            b"." | b".." => false,
+            [b'.', ..] => path.join(CACHE_TAG).exists(),
+            _ => name == bytecode::FOLDER.as_bytes(),
+        };
+        tree.program.is_refined && is_result(&path) || has_bytecode && is_cache()
+    };
     let entry = |name: Vec<u8>, key: (u64, u64), mode: u32| {
         let own = machine.inodes.get(key);
-        // Python keeps the names in memory, so its course would differ in a used checkout.
-        let is_hidden = has_bytecode && own.is_none() && name == bytecode::FOLDER.as_bytes();
+        let is_hidden = own.is_none() && is_leftover(&name);
         let inode = own.map_or(key.1, |own| own.number);
         (!is_hidden).then_some(DirectoryEntry { name, inode, kind: (mode >> 12) as u8 })
     };

@@ -1,6 +1,6 @@
 //! Python's cache of bytecode, which is always complete.
 //!
-//! A program that compiles a module takes another course than one that loads its bytecode, and a
+//! A program that compiles a module runs differently from one that loads its bytecode, and a
 //! host with its own files would compile again in every run. So missing bytecode is compiled
 //! outside the run, once for this process, and kept in memory. PEP 3147, 488 and 552 have the names
 //! and the header of these files.

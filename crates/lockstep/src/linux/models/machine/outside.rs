@@ -14,6 +14,9 @@ use super::paths::{as_path, below, bytes, shown};
 use crate::linux::models::handle::{FileKey, key_of};
 use crate::outcome::Notice;
 
+/// The file by which a tool marks a folder as its cache.
+pub(crate) const CACHE_TAG: &str = "CACHEDIR.TAG";
+
 /// The run of this process that has last changed each path, and whether there is any.
 static LAST_RUNS: Mutex<BTreeMap<Vec<u8>, Weak<Authors>>> = Mutex::new(BTreeMap::new());
 static HAS_CHANGES: AtomicBool = AtomicBool::new(false);
@@ -157,6 +160,6 @@ impl OutsideFiles {
 pub(crate) fn is_cache(path: &[u8]) -> bool {
     as_path(path).ancestors().skip(1).any(|folder| {
         let name = folder.file_name().unwrap_or_default().to_string_lossy();
-        name.to_ascii_lowercase().contains("cache") || folder.join("CACHEDIR.TAG").exists()
+        name.to_ascii_lowercase().contains("cache") || folder.join(CACHE_TAG).exists()
     })
 }

@@ -38,7 +38,9 @@ impl Subject {
     pub(super) fn add_restart(&mut self, role: &str, used: &FileUse, uptime: Duration) {
         let recovered = used.recovered.iter().flatten();
         let state = recovered.filter(|file| file.age.is_none_or(|age| age + START < uptime));
-        let path = state.map(|file| file.path.to_string_lossy().into_owned()).min();
+        let path =
+            state.map(|file| &file.path).min_by_key(|path| (path.starts_with("/run"), *path));
+        let path = path.map(|path| path.to_string_lossy().into_owned());
         let is_durable = match &used.recovered {
             // Writes through a mapping leave no time, so after a sync, any file counts.
             Some(files) => path.is_some() || used.has_synced && !files.is_empty(),
