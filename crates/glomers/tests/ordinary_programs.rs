@@ -91,3 +91,19 @@ fn absolute_names_and_the_names_of_roles_resolve() {
     let script = "getent ahostsv4 db-2. | grep 10.77.1.2; getent ahostsv4 db | grep 10.77.1.1";
     run_hosts(&sandbox, script, "at 1s for 1ms pause db-1").expect_code(0);
 }
+
+#[test]
+fn a_node_that_replies_late_has_not_stopped_serving() {
+    const SLOW: &str = r#"#!/bin/sh
+        while read -r line; do
+            sleep 0.5
+            echo "$line" | sed -E 's/"src"/"to"/; s/"dest"/"src"/; s/"to"/"dest"/
+                s/msg_id/in_reply_to/; s/"type":"[a-z]+/&_ok/'
+        done"#;
+    let Some(sandbox) = has_virtual_time().then(Sandbox::new) else { return };
+    sandbox.write_program("slow", SLOW);
+    sandbox.write("faults.txt", "at 1s for 1s pause n0");
+    let load = "-w echo -n 1 --concurrency 40 --rate 30 --time-limit 15 --recovery-time 10";
+    let line = format!("sweep {load} --bin ./slow --nemesis-script faults.txt --seed 1");
+    sandbox.glomers(line).expect_code(2).expect_said(&["may be overloaded"]);
+}

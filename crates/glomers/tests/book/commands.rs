@@ -43,7 +43,7 @@ const SHORTER: [(&str, &str); 5] = [
         "--node-count 3 --time-limit 2 --format",
         "--node-count 2 --time-limit 2 --recovery-time 1 --seed 1 --format",
     ),
-    ("--time-limit 2 --rate 10", "--virtual --time-limit 2 --recovery-time 1 --seed 1 --rate 10"),
+    ("--time-limit 2 --rate 10", "--virtual --time-limit 2 --recovery-time 3 --seed 1 --rate 10"),
     (
         "--node-count 5 --time-limit 20 --nemesis",
         "--node-count 3 --time-limit 2 --recovery-time 1 --nemesis",

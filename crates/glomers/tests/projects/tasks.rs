@@ -106,7 +106,7 @@ fn each_requirement_of_challenge_6_is_checked() {
     let eager = "written[key] = value
             own.append([[latest + 1, node.id], [(key, value)]])
             apply(*own[-1])
-            await asyncio.sleep(0.002)";
+            await asyncio.sleep(0.02)";
     let eager = [("written[key] = value", eager), ("if written:", "if False:")];
     check(
         "txn.py",

@@ -20,6 +20,7 @@ use crate::linux::state::{go_monitor, readiness, signals, syncs};
 use crate::outcome::Notice;
 
 pub(super) fn run_until_idle(tree: &mut Tree) -> Result<(), StepError> {
+    let last_epoch = tree.scheduler.epoch;
     if !wakes_only(tree) {
         // Something outside the program may have made a file ready.
         tree.scheduler.epoch += 1;
@@ -39,7 +40,7 @@ pub(super) fn run_until_idle(tree: &mut Tree) -> Result<(), StepError> {
         }
         check_budget(tree, None)?;
         tree.scheduler.epoch += u64::from(tree.streams.feed()?);
-        poll_sockets(tree)?;
+        poll_sockets(tree, tree.program.is_refined && tree.scheduler.epoch == last_epoch)?;
         // The kernel first: a thread that it resumes may write what another thread waits for.
         let has_news = check_blocked_threads(tree)?
             || poll_files(tree)
@@ -82,9 +83,12 @@ fn unchecked(tree: &mut Tree, is_kind: impl Fn(&Event) -> bool) -> Vec<Id> {
     found
 }
 
-fn poll_sockets(tree: &mut Tree) -> Result<(), StepError> {
+/// A program that `is_unchanged` since its last step has closed no socket, and read from none.
+fn poll_sockets(tree: &mut Tree, is_unchanged: bool) -> Result<(), StepError> {
     if let Some(stack) = &mut tree.net {
-        stack.poll();
+        if !is_unchanged || stack.has_news {
+            stack.poll();
+        }
         stack.advance(tree.clock.now_ns);
         tree.scheduler.epoch += u64::from(std::mem::take(&mut stack.has_news));
         let exhaustion = stack.is_exhausted.then_some(Notice::TooManyConnections);
