@@ -20,7 +20,6 @@ fn check(sandbox: &Sandbox, cases: &[[&str; 3]], sweep: impl Fn(&str) -> String)
         let broken = run(bug, 1, 40);
         assert!(broken["failures"][0].to_string().contains(finding), "{bug}: {broken}");
         let seeds = broken["seeds"]["count"].as_u64().expect("it counts the seeds");
-        println!("{strategy} finds {bug} in seed {}", seeds - 1);
         let row = &run("none", 0, seeds)["strategies"][0];
         assert!(row["name"] == *strategy && row["seeds-without-effect"] != seeds, "{row}");
     }

@@ -54,7 +54,7 @@ fn the_originals_make_progress_and_raise_no_alarm() {
 #[test]
 fn kafka_honors_a_promise_that_follows_a_lost_reply() {
     let kafka = ORIGINALS.iter().find(|original| original.node == "kafka").expect("it is listed");
-    let result = (kafka.run)(7);
+    let result = (kafka.run)(225);
     assert_eq!(result.validity, Verdict::Valid, "{}", result.sentence);
 }
 
