@@ -2,6 +2,7 @@
 //! blames no correct node.
 
 use crate::operator_commands::{CLIENT, assert_replays_exactly, describe, project, sweep};
+use crate::support::requirements::is_installed;
 
 const LIGHT: &str = "-w g-set --rate 10 --latency 1 --time-limit 10";
 
@@ -118,4 +119,25 @@ fn the_kills_of_a_plain_sweep_have_the_chosen_effect_on_files() {
     sweep(&sandbox, &crashes).expect_code(0);
     sweep(&sandbox, &format!("{crashes} --nemesis-kill-storage torn")).expect_code(1);
     assert!(sandbox.read("run.json").contains(r#""nemesis_kill_storage": "torn""#));
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_service_that_opens_its_database_for_each_request_is_crashed() {
+    const APP: &str = r#"
+import socket, sqlite3, sys
+if sys.argv[1] == "test":
+    sys.exit(not all(socket.create_connection(("db", 7000)).recv(1) for _ in range(4)))
+listener = socket.create_server(("", 7000))
+while peer := listener.accept()[0]:
+    sqlite3.connect("app.db").execute("pragma user_version = 1")
+    peer.send(b".")
+"#;
+    let Some(sandbox) = project().filter(|_| is_installed("python3", "--version")) else { return };
+    sandbox.write("app.py", APP);
+    let file = "version = 4\n[host.db]\nrun = 'python3 -S app.py serve'\ndirectory = '.'\n\
+        ready.after = '1s'\nrestart = true\n[test]\nrun = 'python3 -S {here}/app.py test'";
+    sandbox.write("app.toml", file);
+    let ended = sandbox.glomers("sweep app.toml --strategy crashes --seed 0");
+    ended.expect_code(0).expect_said(&["power failure"]);
 }

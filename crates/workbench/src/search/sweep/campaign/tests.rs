@@ -173,7 +173,7 @@ fn a_shard_with_a_stored_probe_gets_the_same_plans_in_any_order() {
 /// The first plans of a sweep without options.
 fn plans(plan: Plan, subject: Subject) -> Vec<Plan> {
     let campaign = Campaign::new(plan, no_options(), subject).unwrap();
-    (0..66).map(|seed| campaign.plan(seed).0).collect()
+    (0..78).map(|seed| campaign.plan(seed).0).collect()
 }
 
 #[test]

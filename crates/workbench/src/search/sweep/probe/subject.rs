@@ -44,7 +44,7 @@ impl Subject {
         let is_durable = match &used.recovered {
             // Writes through a mapping leave no time, so after a sync, any file counts.
             Some(files) => path.is_some() || used.has_synced && !files.is_empty(),
-            // It has died at its restart, perhaps while it read its state.
+            // It has died at its restart, or was not asked for its state.
             None => used.has_synced || used.has_read,
         };
         if is_durable {

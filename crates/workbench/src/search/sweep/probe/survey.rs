@@ -72,8 +72,10 @@ pub(super) fn survey(
     for (&index, run) in victims.iter().zip(recoveries) {
         let (victim, account) = (&hosts[index], &run.facts.account);
         // The test may write only in its second half, so the age of a file says nothing.
-        if let Some(used) = account.file_uses.get(index) {
-            subject.add_restart(&victim.role, used, Duration::MAX);
+        if let Some(mut used) = account.file_uses.get(index).cloned() {
+            // A server may open its files for each request, and this test has sent no more.
+            used.recovered.take_if(|files| files.is_empty() && has_failed(run));
+            subject.add_restart(&victim.role, &used, Duration::MAX);
         }
         let vocabulary = Vocabulary::new(&account.requests, &account.requests);
         for point in points(&hosts, &account.requests, Duration::MAX, |it| vocabulary.words(it)) {
