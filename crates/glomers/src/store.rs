@@ -11,6 +11,7 @@
 pub mod overview;
 pub(crate) mod related;
 pub mod retention;
+pub(crate) mod rows;
 pub mod run_directory;
 pub mod summary;
 pub mod sweep_file;

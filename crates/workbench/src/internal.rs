@@ -1,11 +1,16 @@
 //! Items for the `glomers` program. Any version may change them.
 
+pub use crate::plan::cases::{CaseReport, CaseRequest, CaseResult, Fate};
+pub use crate::plan::cluster_file::accepted::Accepted;
+pub use crate::plan::cluster_file::definition::CASE;
 pub use crate::plan::service::{Survey, TestRule};
 pub use crate::run::account::{Account, CommandTally};
 pub use crate::run::nemeses::script::length::fit_time_limit;
+pub use crate::run::servers::command::TERMINATE;
 pub use crate::run::servers::folders::VOLUMES;
 pub use crate::search::experiment::run_experiment_with;
 pub use crate::search::sweep::campaign::Campaign;
+pub use crate::search::sweep::cases::{CaseRow, CaseTable, CaseTally, ruled_plan};
 pub use crate::search::sweep::coverage::{PlanCoverage, ServiceResult};
 pub use crate::search::sweep::doubts::Doubt;
 pub use crate::search::sweep::effects::{Effects, Roster, StrategyEffects};

@@ -9,6 +9,7 @@
 //! - [`document`]: TOML input files and their errors;
 //! - [`ClusterFile`]: real servers and their client; [`HostKind`]: what the hosts run.
 
+pub(crate) mod cases;
 pub(crate) mod cluster_file;
 mod date;
 pub mod document;
@@ -261,7 +262,8 @@ impl Plan {
     ///   whose power failures keep changes of names in their order.
     /// - 6: successive reads of a fine clock differ, Python finds all its bytecode, a long wait
     ///   holds its files open, and the credentials of a cluster file are masked in all output.
-    ///   A host that keeps crashing during a planned outage restarts less and less often.
+    ///   A host that keeps crashing during a planned outage restarts less and less often. A
+    ///   test program is judged case by case.
     pub const REVISION: u32 = 6;
 
     /// The default plan of `glomers test -w <workload>`: five nodes with one client each, and five

@@ -27,7 +27,6 @@ use crate::plan::Plan;
 use crate::run::CheckedPlan;
 use crate::run::replay::{Replay, ReplayError};
 use crate::search::controls::{Choices, Settled};
-use crate::search::judge::Ruling;
 use crate::search::shorter::later_seeds;
 use crate::verdict::{Conclusion, Failure};
 
@@ -124,11 +123,11 @@ impl Regression {
     ) -> Result<(RegressionResult, Option<Failure>), ExecuteError> {
         let choices = self.replay.origin().as_ref().map(Choices::of).unwrap_or_default();
         let run = |plan: &CheckedPlan| executor.run(Job::new(plan).with_history());
-        let Settled { ruling, plan, run: finished, .. } =
+        let Settled { plan, run: finished, .. } =
             choices.settle(self.replay.checked(), run, |run| &run.conclusion)?;
         let (is_turned_away, run) = (is_turned_away(&finished), finished.conclusion);
         let result = |validity, sentence| {
-            let plan = (ruling == Ruling::Waited).then(|| Box::new(plan.clone().into_plan()));
+            let plan = (plan != *self.replay.checked()).then(|| Box::new(plan.clone().into_plan()));
             let result =
                 RegressionResult { validity, sentence, seed: None, is_other_failure: false, plan };
             Ok((result, run.failure.clone()))

@@ -8,6 +8,7 @@
 //! - [`servers`]: runs the real servers of a cluster file;
 //! - `rounds`: infers the structure of the nodes' protocol;
 //! - [`nemeses`]: the faults that act on the cluster;
+//! - `test_host`: follows the cases of a test program, and their requests;
 //! - [`Runner`]: invokes the operations under real or virtual time, and reports each [`event`];
 //! - [`Ending`]: how the run ended, and `account`: what its faults and restarts did;
 //! - [`operation_record`]: how an operation is stored in the journal;
@@ -18,7 +19,6 @@ pub(crate) mod cancel;
 mod checked_plan;
 mod clients;
 pub mod cluster;
-mod contact;
 mod ending;
 pub mod event;
 mod lateness;
@@ -31,6 +31,7 @@ pub(crate) mod requests;
 pub(crate) mod rounds;
 mod runner;
 pub mod servers;
+pub(crate) mod test_host;
 
 pub use self::checked_plan::{CheckedPlan, MAX_CLIENTS, MAX_NODES, PlanError};
 pub use self::ending::{Ended, Ending, RunError};

@@ -2,6 +2,7 @@
 //!
 //! - [`sweep`]: one test under many seeds;
 //! - `judge`: whether the failure of a seed counts; `controls`: the runs that it asks for;
+//! - `inquiry`: the experiments that decide a failed case of a test program;
 //! - `points`: where a fault can be aimed in a service; `trial`: a run with one such fault;
 //! - [`exhaustive`]: one run in every possible delivery order;
 //! - [`shrink`]: the smallest run that fails like a given one;
@@ -13,6 +14,7 @@ pub(crate) mod controls;
 pub mod exhaustive;
 pub(crate) mod experiment;
 pub mod inevitable;
+mod inquiry;
 pub(crate) mod judge;
 pub(crate) mod points;
 pub(crate) mod shorter;

@@ -15,6 +15,33 @@ pub(crate) fn pattern(text: &str) -> String {
     words.join(" ")
 }
 
+/// A message with `#` in place of its identifiers, ports and times. Unlike a [`pattern`], it keeps
+/// plain numbers, since a status of 503 and a balance of 20 are different failures.
+pub(crate) fn signature(message: &str) -> String {
+    const PORT_DIGITS: usize = 5;
+    const IDENTIFIER_DIGITS: usize = 7;
+    let (mut signature, mut rest) = (String::new(), message.trim());
+    while let Some(start) = rest.find(char::is_alphanumeric) {
+        let (before, after) = rest.split_at(start);
+        let word;
+        (word, rest) =
+            after.split_at(after.find(|it: char| !it.is_alphanumeric()).unwrap_or(after.len()));
+        let is_joined = !signature.is_empty() && matches!(before, "-" | "_" | "/");
+        let is_masked = match word.bytes().all(|byte| byte.is_ascii_digit()) {
+            true if before == ":" => word.len() >= PORT_DIGITS || signature.ends_with('#'),
+            true => is_joined || word.len() >= IDENTIFIER_DIGITS,
+            // A name may end in a version, as `psycopg2` and `int64` do.
+            false => {
+                let stem = word.trim_end_matches(|it: char| it.is_ascii_digit());
+                is_variable(stem)
+                    || stem != word && (is_joined || stem.bytes().all(|it| it.is_ascii_hexdigit()))
+            }
+        };
+        signature.extend([before, if is_masked { "#" } else { word }]);
+    }
+    signature + rest
+}
+
 /// Whether a word looks like a number or a generated identifier.
 pub(crate) fn is_variable(word: &str) -> bool {
     word.bytes().any(|byte| byte.is_ascii_digit())
@@ -26,6 +53,16 @@ pub(crate) fn is_variable(word: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_signature_keeps_what_may_be_an_answer() {
+        for kept in ["assert 503 == 200", "a_test.go:41: got -20000", "psycopg2: {\"sum\":20000}"] {
+            assert_eq!(signature(kept), kept);
+        }
+        let message = "order-17 (0f3a9c) at 0x7f00: read 10.0.0.2:43210 after 35ms";
+        assert_eq!(signature(message), "order-# (#) at #: read 10.0.0.2:# after #");
+        assert_eq!(signature(&signature(message)), signature(message));
+    }
 
     #[test]
     fn numbers_identifiers_and_the_lengths_of_lists_do_not_matter() {

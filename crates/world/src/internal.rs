@@ -14,7 +14,8 @@ pub use crate::node_files::{LOSS_PREFIX, SanitizerReport};
 pub use crate::preparation::shim::behind_shim;
 pub use crate::records::Payload;
 pub use crate::secrets::Secrets;
-pub use crate::world::hardware::{recovered_files, surroundings};
+pub use crate::world::hardware::{recovered_files, surroundings, thaw};
+pub use crate::world::machines::{connection, hold_connection, reset_connection};
 
 /// Whether this system supports and permits virtual time. Starts a process, but does not run it.
 pub fn has_virtual_time() -> bool {

@@ -428,6 +428,10 @@ impl SteppedProgram for Lockstep {
         self.process.set_budget(limit);
     }
 
+    fn skip_time(&mut self, duration: Duration) {
+        self.started_at = self.started_at + duration;
+    }
+
     fn silent_spin(&self, now: Time) -> Option<(StuckThread, Duration)> {
         self.process.stuck_threads().iter().find_map(|thread| match thread.activity {
             Activity::Spinning { since_ns, printed_ns } if printed_ns <= Some(since_ns) => {

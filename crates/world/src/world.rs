@@ -2,7 +2,7 @@
 
 mod delivery;
 pub(crate) mod hardware;
-mod machines;
+pub(crate) mod machines;
 mod output;
 mod programs;
 #[cfg_attr(not(unix), path = "world/no_real_time.rs")]

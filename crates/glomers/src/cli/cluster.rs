@@ -6,6 +6,7 @@ use std::path::{Component, Path, PathBuf};
 use glomers_protocol::NodeId;
 use glomers_protocol::text::escape;
 use glomers_workbench::executor::ExecuteError;
+use glomers_workbench::internal::Accepted;
 use glomers_workbench::plan::document::Mistake;
 use glomers_workbench::plan::{ClusterFile, Plan};
 use glomers_workbench::run::cluster::LINK_FAULTS;
@@ -37,13 +38,29 @@ pub(super) fn read(path: &Path, arguments: &[String]) -> Result<ClusterFile, Cli
     if path.to_str().is_none() {
         return Err(unreadable(&"its path is not valid UTF-8"));
     }
-    let file = ClusterFile::new(path, text, arguments.to_vec());
+    let mut file = ClusterFile::new(path, text, arguments.to_vec());
+    file.accepted = read_accepted(&file.path)?.1;
     let invalid = |mistake| CliError::Arguments(located(&file.path, &mistake));
     file.check_faults(&[&NODE_FAULTS[..], &LINK_FAULTS].concat(), &LINK_FAULTS).map_err(invalid)?;
     for warning in file.lint().map_err(invalid)? {
         output::note(&format!("warning: {}", located(&file.path, &warning)));
     }
     Ok(file)
+}
+
+/// The file with the accepted failures of a cluster file's test.
+pub(super) fn accepted_path(cluster: &Path) -> PathBuf {
+    cluster.with_extension("accepted.toml")
+}
+
+/// The text and the entries of that file. Both are empty if there is none.
+pub(super) fn read_accepted(cluster: &Path) -> Result<(String, Vec<Accepted>), CliError> {
+    let path = accepted_path(cluster);
+    let text = if path.exists() { fs::read_to_string(&path) } else { Ok(String::new()) };
+    let text = text
+        .map_err(|error| CliError::Arguments(format!("can't read {}: {error}.", shown(&path))))?;
+    let entries = Accepted::parse(&text).map_err(|it| CliError::Arguments(located(&path, &it)))?;
+    Ok((text, entries))
 }
 
 /// Checks a file for the nodes of `plan`, and runs its `prepare` commands.
@@ -103,7 +120,9 @@ pub(super) fn of_recording(
             shown(&path)
         ));
     }
-    Ok(ClusterFile::new(path, recorded.text.clone(), arguments.to_vec()))
+    let mut file = ClusterFile::new(path, recorded.text.clone(), arguments.to_vec());
+    file.accepted.clone_from(&recorded.accepted);
+    Ok(file)
 }
 
 /// How a regression test in `folder` refers to a file: by a relative path, so that the test works

@@ -1,5 +1,6 @@
 //! The commands. Each has a file with its options, and takes only the shared groups that it obeys.
 
+mod accept;
 mod challenge;
 mod check;
 #[cfg(unix)]
@@ -56,6 +57,8 @@ pub(super) enum Command {
     Test(Box<test::TestArguments>),
     /// Run a test with many seeds and group the failures.
     Sweep(Box<sweep::SweepArguments>),
+    /// Accept failed test cases of the latest sweep as harmless.
+    Accept(accept::AcceptArguments),
     /// Compare two programs under the same operations and faults.
     Diff(Box<diff::DiffArguments>),
     /// Merge the results of a sweep's shards into one report.
@@ -132,6 +135,7 @@ impl Command {
             Self::Challenge(challenge) => sources.merge(challenge)?.run(sources),
             Self::Demo(demo) => sources.merge(demo)?.run(),
             Self::Keep(keep) => sources.merge(keep)?.run(sources),
+            Self::Accept(accept) => sources.merge(accept)?.run(),
             Self::Why(why) => sources.merge(why)?.run(),
             Self::Logs(logs) => sources.merge(logs)?.run(),
             Self::Export(export) => sources.merge(export)?.run(),

@@ -11,7 +11,7 @@ use clap::{Arg, Command};
 /// The groups of `glomers --help`. The last group also gets every command that is not listed.
 const GROUPS: [(&str, &str); 4] = [
     ("Getting started", "new challenge test why serve"),
-    ("Finding and fixing bugs", "sweep logs shrink replay keep diff"),
+    ("Finding and fixing bugs", "sweep accept logs shrink replay keep diff"),
     ("Learning", "explain doc playground demo"),
     ("Other commands", "check store export"),
 ];

@@ -5,8 +5,10 @@
 //!
 //! - `process`: a server or a task, and its output;
 //! - `tasks`: runs tasks on request;
+//! - `cases`: reads the results of a test's cases;
 //! - `failure`: finds the message in the output of a failed test.
 
+mod cases;
 mod failure;
 mod process;
 mod tasks;
@@ -62,8 +64,10 @@ fn supervise(commands: Vec<ServerCommand>) -> io::Result<ExitStatus> {
     let (mut signals, handler) = UnixStream::pair()?;
     low_level::pipe::register(SIGCHLD, handler)?;
     let is_root = rustix::process::geteuid().is_root();
+    let is_deployed = commands.iter().any(|command| command.is_deployed);
+    let mut is_terminating = false;
     let (tasks, commands) = commands.into_iter().partition(|command| command.timeout.is_some());
-    let (mut tasks, mut servers) = (Tasks::new(tasks, is_root)?, Vec::new());
+    let (mut tasks, mut servers) = (Tasks::new(tasks, is_root, is_deployed)?, Vec::new());
     for command in commands {
         let (name, program) = (command.name.clone(), command.program.clone());
         match Process::start(command, is_root) {
@@ -85,7 +89,14 @@ fn supervise(commands: Vec<ServerCommand>) -> io::Result<ExitStatus> {
             server.copy_output()?;
             server.probe();
         }
-        tasks.advance(has_signal)?;
+        if tasks.advance(has_signal)? {
+            is_terminating = true;
+            servers.iter().for_each(Process::terminate);
+        }
+        // Each server gets the whole grace period.
+        if is_terminating && servers.iter_mut().any(|it| matches!(it.child.try_wait(), Ok(None))) {
+            continue;
+        }
         for server in servers.iter_mut().filter(|_| has_signal) {
             if let Some(status) = server.child.try_wait()? {
                 server.end_line();

@@ -7,7 +7,7 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 use glomers_workbench::executor::{ExecuteError, Executor, Job, Nodes};
-use glomers_workbench::internal::Campaign;
+use glomers_workbench::internal::{Campaign, ruled_plan};
 use glomers_workbench::plan::Plan;
 use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::{CheckedPlan, Event, RunError};
@@ -34,11 +34,12 @@ pub(crate) fn sweep(
     mut see: impl FnMut(SeedResult, Option<UnstoredRun>) -> ControlFlow<()>,
 ) -> Result<(), ExecuteError> {
     let run = |seed, executor: &Executor<'_>| {
-        let (result, run) = campaign.seed(seed)?.settle(
+        let (result, mut run) = campaign.seed(seed)?.settle(
             executor,
             |seed| record(seed, program, executor),
             |run| &run.concluded.conclusion,
         )?;
+        run.ruled = ruled_plan(&run.plan, &run.concluded.conclusion, &result);
         let run = is_wanted(&result).then_some(run);
         Ok((result, run))
     };
@@ -48,6 +49,8 @@ pub(crate) fn sweep(
 /// A finished run, whose files are removed when this is dropped.
 pub(crate) struct UnstoredRun {
     pub(crate) plan: CheckedPlan,
+    /// The plan to run and store instead, if control runs have decided some cases since.
+    pub(crate) ruled: Option<CheckedPlan>,
     concluded: Concluded,
     /// The lines of the workbench's log.
     events: Vec<String>,
@@ -101,7 +104,7 @@ fn record(
     let job = recorded_job(plan, output.path())?.on_event(&mut observe);
     let (result, conclusion) = seed.run(job, &executor.with_nodes(&nodes))?;
     let concluded = Concluded { conclusion, real_time: stopwatch.elapsed(), leftovers };
-    Ok((result, UnstoredRun { plan: plan.clone(), concluded, events, output }))
+    Ok((result, UnstoredRun { plan: plan.clone(), ruled: None, concluded, events, output }))
 }
 
 /// Runs a plan, and keeps its timeline in a new directory. Leaves none if the run has no result.

@@ -4,7 +4,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use glomers_workbench::internal::{Effects, Grid};
+use glomers_workbench::internal::{CaseTable, Effects, Grid};
 use serde::{Deserialize, Serialize};
 
 use super::run_directory::{reading, start_of};
@@ -41,6 +41,8 @@ pub(crate) struct Sweep {
     pub(crate) grids: Vec<Grid>,
     #[serde(default)]
     pub(crate) effects: Effects,
+    #[serde(default)]
+    pub(crate) cases: CaseTable,
 }
 
 /// The seeds of a sweep that failed in the same way.
@@ -71,9 +73,10 @@ impl Related {
     pub(crate) fn read(directory: &Path) -> Self {
         let text = reading::read_text(&directory.join(FILE), MAX_BYTES).unwrap_or_default();
         let mut related: Self = serde_json::from_str(&text).unwrap_or_default();
-        let groups =
-            related.sweep.iter_mut().flat_map(|it| it.groups.iter_mut().chain(&mut it.doubts));
-        let runs = groups.map(|group| &mut group.run);
+        let runs = related.sweep.iter_mut().flat_map(|Sweep { groups, doubts, cases, .. }| {
+            let of_groups = groups.iter_mut().chain(doubts).map(|group| &mut group.run);
+            of_groups.chain(cases.rows.iter_mut().map(|row| &mut row.run))
+        });
         for run in runs.chain([&mut related.original, &mut related.shrunk]) {
             run.take_if(|name| !sibling(directory, name).is_some_and(|path| path.is_dir()));
         }

@@ -188,7 +188,8 @@ impl Excerpt {
                     last_reply = Some((Relevance::LastReply, (index, node, row)));
                 }
                 RowKind::Log
-                    if row.text.starts_with(LAUNCHER_PREFIX) || log_text::is_blank(&row.text) => {}
+                    if row.text.starts_with(LAUNCHER_PREFIX)
+                        || !log_text::begins_message(&row.text) => {}
                 RowKind::Log | RowKind::Request => {
                     if let Some((relevance, pattern)) = is_within.then(|| self.rate(&row)).flatten()
                         && patterns.insert((node, relevance, pattern))
@@ -261,7 +262,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_blank_line_is_never_quoted() {
+    fn a_blank_line_or_a_continuation_is_never_quoted() {
         let worker = NodeId::from("worker");
         let excerpt = Excerpt {
             nodes: vec![worker.clone()],
@@ -280,7 +281,9 @@ mod tests {
             payload_bytes: None,
             mark: None,
         };
-        for blank in ["", "   ", "[pool] ", "[2026-01-01 00:00:03,120: WARNING/Main] "] {
+        for blank in
+            ["", "   ", "[pool] ", "\tor later.", "[2026-01-01 00:00:03,120: WARNING/Main] "]
+        {
             let rows =
                 [(RowKind::Log, "took a job"), (RowKind::Log, blank), (RowKind::Fault, "killed")];
             let period = Time::ZERO..=Time::ZERO + Duration::from_secs(1);

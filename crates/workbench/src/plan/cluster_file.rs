@@ -6,8 +6,10 @@
 //! - `words`: splits a command into words, and finds shell syntax in it;
 //! - `definition`: what a file says about each node;
 //! - `parse`: reads a file, and reports mistakes with line and column;
+//! - `accepted`: the failures of the test that are harmless;
 //! - `image`: the files that the `prepare` commands have created.
 
+pub(crate) mod accepted;
 pub(crate) mod definition;
 pub(crate) mod image;
 mod parse;
@@ -22,6 +24,7 @@ use glomers_protocol::NodeId;
 use glomers_world::MachineModel;
 use serde::{Deserialize, Serialize};
 
+use self::accepted::Accepted;
 use self::definition::{Definition, Driver, Role, TestOptions};
 use self::image::Image;
 use super::date::Date;
@@ -43,6 +46,9 @@ pub struct ClusterFile {
     /// Arguments that are appended to the command `run` of the client or the test.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub arguments: Vec<String>,
+    /// The failures of its test that the user has accepted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub accepted: Vec<Accepted>,
     /// The result of [`servers::prepare`](crate::run::servers::prepare) for each role, and then
     /// for each volume. It follows from the text, and all copies of a plan share it.
     #[serde(skip)]
@@ -53,7 +59,13 @@ impl ClusterFile {
     /// A file that has not been checked yet. Its line ends are normalized, because TOML keeps them
     /// in strings of several lines.
     pub fn new(path: impl Into<PathBuf>, text: impl Into<String>, arguments: Vec<String>) -> Self {
-        Self { path: path.into(), text: text.into().replace("\r\n", "\n"), arguments, images: None }
+        Self {
+            path: path.into(),
+            text: text.into().replace("\r\n", "\n"),
+            arguments,
+            accepted: Vec::new(),
+            images: None,
+        }
     }
 
     /// Looks for shell syntax that the commands would pass on as arguments, and returns a warning
@@ -119,7 +131,9 @@ impl ClusterFile {
 
     pub(crate) fn test_options(&self) -> Option<TestOptions> {
         match self.parse().ok()?.driver {
-            Driver::Test(options) => Some(options),
+            Driver::Test(options) => {
+                Some(TestOptions { accepted: self.accepted.clone(), ..options })
+            }
             Driver::Clients(_) => None,
         }
     }

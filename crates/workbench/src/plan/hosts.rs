@@ -162,6 +162,11 @@ impl Plan {
         self.cluster.as_ref().and_then(ClusterFile::test_options).is_some()
     }
 
+    /// Whether its test is judged case by case.
+    pub(crate) fn has_cases(&self) -> bool {
+        glomers_world::HAS_SUPERVISOR && self.revision >= 6
+    }
+
     pub(crate) fn test_options(&self) -> TestOptions {
         self.cluster.as_ref().and_then(ClusterFile::test_options).unwrap_or_default()
     }

@@ -5,6 +5,8 @@ use std::time::Duration;
 use glomers_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
+use super::cases::CaseResult;
+
 /// What the seeds of a sweep are planned from.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Survey {
@@ -14,6 +16,18 @@ pub struct Survey {
     pub(crate) points: Vec<Point>,
     /// Why executions never overlap, if that is so.
     pub(crate) no_overlap: Option<String>,
+    /// Whether the reason is a failure that the user has yet to review.
+    #[serde(default)]
+    pub(crate) has_clash: bool,
+    /// The cases that pass without faults.
+    #[serde(default)]
+    pub(crate) cases: Vec<String>,
+    /// Those that also pass alone, and send requests then.
+    #[serde(default)]
+    pub(crate) singles: Vec<String>,
+    /// A sentence on each cap that the probe has reached.
+    #[serde(default)]
+    pub(crate) caps: Vec<String>,
 }
 
 /// One kind of request or sync, at which a fault can be aimed.
@@ -22,7 +36,7 @@ pub(crate) struct Point {
     pub(crate) kind: PointKind,
     pub(crate) src: NodeId,
     pub(crate) dest: NodeId,
-    /// The first words of the request's [shape](crate::run::requests).
+    /// The request's [name](crate::run::requests::name).
     pub(crate) words: String,
     /// Some of its occurrences: the count of their trigger, and their time. There is at least one.
     pub(crate) occurrences: Vec<(u64, Duration)>,
@@ -30,6 +44,25 @@ pub(crate) struct Point {
     pub(crate) causes_sync: bool,
     /// The host whose kill it follows, if it occurs only during recovery.
     pub(crate) after_kill_of: Option<NodeId>,
+    #[serde(default)]
+    pub(crate) context: Context,
+}
+
+/// Where a point occurs.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Context {
+    /// The case that reaches it, if the test has several.
+    pub(crate) case: Option<String>,
+    /// If its occurrences are those of that case alone, how long the case takes.
+    pub(crate) alone: Option<Duration>,
+    /// How many earlier points are the same request in other cases.
+    pub(crate) repetition: usize,
+    /// For a bare command such as `COMMIT`, the request before it.
+    pub(crate) after: Option<String>,
+    /// Whether it belongs to a handshake, or to a fixture that all cases have.
+    pub(crate) is_routine: bool,
+    /// How long its receiver is silent before the reply, and its sender after it.
+    pub(crate) silences: [Duration; 2],
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -42,7 +75,7 @@ pub(crate) enum PointKind {
 }
 
 /// A rule that a sweep adds to those of a cluster file's `[test]`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum TestRule {
     /// An execution may fail at a request that a fault breaks, but one must pass after recovery.
@@ -51,24 +84,45 @@ pub enum TestRule {
     Fragile,
     /// The fault may outlast the test's retries and deadlines.
     Outage,
-    /// The test is known to fail while this outage lasts.
+    /// In revision 5: the test is known to fail while this outage lasts.
     GivesUp,
-    /// A failed execution is known to leave nothing behind that makes later ones fail.
+    /// In revision 5: a failed execution is known to leave nothing harmful behind.
     Independent,
     /// The run only observes, and ends without recovery and check.
     Probe,
+    /// The operations end as soon as the listed ones and the script are done.
+    EndsEarly,
+    /// No server has met the fault, so no execution has to show their recovery.
+    NoRecovery,
+    /// Each execution runs only this case.
+    Only(String),
+    /// This is the hash of an error that a case gets or logs even without faults.
+    Expects(u32),
+    /// This is the hash of a message with which a case reports a failed request.
+    Honest(u32),
+    /// Control runs have decided this failure.
+    Ruled(CaseResult),
+    /// From the first time on, the test and its clocks stand still for the second time.
+    Held(Duration, Duration),
+    /// The test's write with this index is lost.
+    LosesWrite(u64),
+    /// So are all its later writes, until the execution ends.
+    StaysCutOff,
+    /// An execution has this timeout instead of the file's.
+    Timeout(Duration),
 }
 
 impl TestRule {
-    /// Its key in the completions of a history.
-    pub(crate) fn key(self) -> &'static str {
-        match self {
+    /// Its key in the completions of a history, if they have it.
+    pub(crate) fn key(&self) -> Option<&'static str> {
+        Some(match self {
             Self::Lenient => "lenient?",
             Self::Fragile => "fragile?",
             Self::Outage => "outage?",
             Self::GivesUp => "gives-up?",
             Self::Independent => "independent?",
             Self::Probe => "probe?",
-        }
+            _ => return None,
+        })
     }
 }

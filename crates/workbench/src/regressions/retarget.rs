@@ -1,7 +1,5 @@
 //! Looks for the point of a kept fault again, after its request has changed or gone.
 
-use std::time::Duration;
-
 use crate::plan::Plan;
 use crate::plan::service::{Point, PointKind};
 use crate::run::CheckedPlan;
@@ -11,7 +9,7 @@ use crate::search::points::points;
 
 /// A planned run with its fault at each point between the same hosts, among these requests.
 pub(super) fn at_each_point(plan: &CheckedPlan, requests: &[Entry]) -> Vec<Plan> {
-    let points = points(&plan.hosts(), requests, Duration::MAX, |entry| entry.shape.clone());
+    let points = points(&plan.hosts(), requests, &[], |entry| entry.name.clone());
     let aimed_at = |point: &Point| {
         let (count, at) = point.occurrences[(point.occurrences.len() - 1) / 2];
         let mut statements = plan.faults().to_vec();

@@ -9,6 +9,7 @@ use glomers_world::internal::data_files::RecoveredFile;
 use serde::{Deserialize, Serialize};
 
 use super::requests::Entry;
+use super::test_host::TestRecord;
 
 /// A start has failed if the host exits with an error within this time.
 const START_PERIOD: Duration = Duration::from_millis(100);
@@ -45,6 +46,8 @@ pub struct Account {
     /// In the run of a test program, the requests and syncs before the final operations.
     #[serde(skip)]
     pub(crate) requests: Vec<Entry>,
+    #[serde(skip)]
+    pub(crate) test: TestRecord,
 }
 
 /// The log of each host that is a process, and its length before the run.

@@ -11,11 +11,13 @@ mod ambush;
 mod asymmetric;
 mod clock;
 mod command_entry;
+mod connection;
 mod description;
 mod disk_errors;
 mod duplication;
 mod fault;
 mod flaky;
+mod host_actions;
 mod kill;
 mod links;
 mod loss;
@@ -45,10 +47,12 @@ use glomers_protocol::NodeId;
 use glomers_world::World;
 
 use self::adversary::{Adversary, Order};
+pub(crate) use self::connection::ConnectionFault;
 pub(crate) use self::description::Targets;
 pub use self::description::describe;
-pub(crate) use self::fault::NO_EFFECT;
-use self::fault::{Fault, Injection};
+pub(crate) use self::fault::Fault;
+use self::fault::Injection;
+pub(crate) use self::host_actions::NO_EFFECT;
 pub(crate) use self::operator::AIMED as AIMED_AT_COMMANDS;
 use self::operator::Operator;
 pub(crate) use self::requirements::check;
@@ -111,7 +115,7 @@ pub const MACHINE_FAULTS: &[Definition] = &[
 
 /// The shortest delay between an event and the fault that reacts to it. A script can't order a
 /// fault among the events of one instant, so without it the fault could not be replayed.
-pub(super) const REACTION_TIME: Duration = Duration::from_nanos(1);
+pub(crate) const REACTION_TIME: Duration = Duration::from_nanos(1);
 
 /// The name of the fault that aims at the current coordinator, instead of acting at random.
 pub const ADVERSARY: &str = adversary::DEFINITION.name;
@@ -280,6 +284,11 @@ impl Nemesis {
     /// Whether no fault has been active within this time before `now`.
     pub(crate) fn is_idle_for(&self, duration: Duration, now: Time) -> bool {
         self.record.iter().all(|fault| fault.end.is_some_and(|end| end + duration <= now))
+    }
+
+    /// Whether no fault is active, and none is still to come.
+    pub(crate) fn is_finished(&self) -> bool {
+        self.active.is_empty() && self.due().is_none() && self.script.not_begun().is_empty()
     }
 
     /// Records that an operation with the function `f` has succeeded.

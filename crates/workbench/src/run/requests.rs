@@ -1,7 +1,10 @@
 //! The requests in the traffic between hosts, in a protocol that is not known.
 //!
 //! A request is a datagram, or a write by the side that opened a connection. Its reply is the next
-//! write by the other side. Its *shape* is its first words without identifiers, or else its size.
+//! write by the other side. Sweeps tell requests apart by their [`name`]. Scripts may also use the
+//! *shape*: the first words without punctuation and digits, or else the size.
+
+pub(crate) mod name;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -21,7 +24,10 @@ const MAX_WORD_BYTES: usize = 32;
 /// Sizes that differ only by the length of an identifier mostly fall into one range.
 const SIZE_RANGE: usize = 16;
 /// A log ends after this many entries, and only this many connections await a reply.
-const MAX_ENTRIES: usize = 20_000;
+pub(crate) const MAX_ENTRIES: usize = 100_000;
+/// A host that is silent for less than this has not waited for anything. A client expects no reply
+/// then, as after its farewell to a database.
+pub(crate) const MIN_WAIT: Duration = Duration::from_millis(20);
 
 /// A request, its reply, or a sync of its receiver.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,19 +39,16 @@ pub(crate) struct Entry {
     /// The sender and the receiver of the request.
     pub(crate) src: NodeId,
     pub(crate) dest: NodeId,
+    pub(crate) connection: Option<u64>,
     /// It ends before any credential, so reports may have it.
-    pub(crate) shape: String,
-    /// The shape without that cut, if it differs. A script may name a request by either.
-    whole_shape: Option<String>,
+    pub(crate) name: String,
+    shape: String,
 }
 
 impl Entry {
-    /// Whether its shape begins with these words.
+    /// Whether its name or its shape begins with these words.
     pub(crate) fn has_words(&self, words: &str) -> bool {
-        let shapes = self.whole_shape.iter().chain([&self.shape]);
-        shapes
-            .filter_map(|it| it.strip_prefix(words))
-            .any(|it| it.is_empty() || it.starts_with(' '))
+        name::begins_with(&self.name, words) || name::begins_with(&self.shape, words)
     }
 }
 
@@ -59,9 +62,9 @@ pub(super) fn watch(world: &mut World, mut see: impl FnMut(&Entry) + 'static) {
             let (src, dest) = (payload.src.clone(), payload.dest.clone());
             let (head, bytes) =
                 (&payload.data[..payload.data.len().min(SHAPE_BYTES)], payload.data.len());
-            let public = secrets.public_part(head);
-            let whole_shape = (public.len() < head.len()).then(|| shape(head, bytes));
-            Entry { at, kind, is_reply: false, src, dest, shape: shape(public, bytes), whole_shape }
+            let (name, shape) = (name::of(payload.data, &secrets), shape(head, bytes));
+            let connection = payload.connection.map(|(number, _)| number);
+            Entry { at, kind, is_reply: false, src, dest, connection, name, shape }
         };
         match payload.connection {
             None => see(&request(PointKind::Datagram)),
@@ -119,18 +122,18 @@ impl RequestLog {
         let mut entries = self.entries.borrow_mut();
         for _ in (before..count).take(MAX_ENTRIES - entries.len()) {
             let request = entries.iter().rfind(|it| it.dest == *host && !it.is_reply);
-            let (src, shape) = request.map_or((host, ""), |it| (&it.src, &it.shape));
-            let (src, dest, shape) = (src.clone(), host.clone(), shape.to_owned());
-            let at = now.since(self.start);
-            entries.push(Entry {
-                at,
+            let (src, name) = request.map_or((host, ""), |it| (&it.src, &it.name));
+            let sync = Entry {
+                at: now.since(self.start),
                 kind: PointKind::Sync,
                 is_reply: false,
-                src,
-                dest,
-                shape,
-                whole_shape: None,
-            });
+                src: src.clone(),
+                dest: host.clone(),
+                connection: request.and_then(|it| it.connection),
+                name: name.to_owned(),
+                shape: String::new(),
+            };
+            entries.push(sync);
         }
     }
 

@@ -4,6 +4,7 @@
 //! Real and virtual time differ only in the hosts of the nodes.
 
 mod failures;
+mod history;
 mod startup;
 
 use std::borrow::Cow;
@@ -17,18 +18,19 @@ use glomers_protocol::NodeId;
 use glomers_world::internal::stalls::Stalling;
 use glomers_world::{ClockKind, DeliveryOrder, ExitReport, World};
 
+use super::CheckedPlan;
 use super::account::Account;
 use super::cancel::Cancel;
 use super::clients::Clients;
 use super::cluster::{Cluster, Hosting};
-use super::contact::{Contact, has_server};
 use super::ending::{Ended, Ending, RunError};
 use super::event::{Event, Observer};
 use super::lateness::Lateness;
-use super::nemeses::{self, Nemesis, Step};
+use super::nemeses::{self, Nemesis};
 use super::requests::RequestLog;
-use super::{CheckedPlan, operation_record};
+use super::test_host::TestHost;
 use crate::plan::Plan;
+use crate::plan::service::TestRule;
 use crate::workloads::Workload;
 use crate::workloads::clients::{DEFAULT_TIMEOUT, is_timeout};
 use crate::workloads::generator::{
@@ -46,7 +48,7 @@ pub struct Runner<'a> {
     cluster: Cluster,
     clients: Clients,
     nemesis: Nemesis,
-    contact: Option<Contact>,
+    test: Option<TestHost>,
     requests: Option<RequestLog>,
     observer: &'a mut dyn Observer,
     /// The number of the signal that ends the run; zero until there is one.
@@ -135,7 +137,7 @@ impl<'a> Runner<'a> {
             cluster: Cluster::new(&plan, hosting, workload.set_up.clone()),
             clients: Clients::new(&plan),
             nemesis: Nemesis::default(),
-            contact: None,
+            test: None,
             requests: None,
             order: (world.options().clock == ClockKind::Virtual).then(|| plan.delivery_order()),
             plan,
@@ -211,8 +213,10 @@ impl<'a> Runner<'a> {
             logs: mem::take(&mut self.cluster.logs),
             requests: self.requests.map(RequestLog::finish).unwrap_or_default(),
             is_test_isolated: self
-                .contact
-                .is_some_and(|contact| !contact.is_made() && has_server(&self.plan, &self.world)),
+                .test
+                .as_ref()
+                .is_some_and(|it| it.is_isolated(&self.plan, &self.world)),
+            test: self.test.map(TestHost::finish).unwrap_or_default(),
         }));
         Ok(Ended {
             ending,
@@ -255,6 +259,13 @@ impl<'a> Runner<'a> {
                     Next::Done => return Ok(()),
                 }
             };
+            if self.plan.test_rules.contains(&TestRule::EndsEarly)
+                && wake == Some(Time::ZERO + self.plan.time_limit)
+                && self.clients.busy_count() == 0
+                && self.nemesis.is_finished()
+            {
+                return Ok(());
+            }
             // An operation that needs no message has completed by now, so the next need not wait.
             if !self.clients.have_completed() {
                 let until = wake.into_iter().chain(self.nemesis.due()).min();
@@ -378,8 +389,10 @@ impl<'a> Runner<'a> {
         }
         let stop = self.stop_at.filter(|at| *at > self.elapsed()).map(|at| self.in_world(at));
         let restart = self.cluster.next_restart();
-        let until = stop.into_iter().chain(restart).fold(until, Time::min);
+        let of_test = self.test.as_ref().and_then(TestHost::due);
+        let until = [stop, restart, of_test].into_iter().flatten().fold(until, Time::min);
         let turn = self.world.turn(until)?;
+        self.test.iter_mut().for_each(|test| test.act(&mut self.world));
         if restart.is_some() {
             self.cluster.restart_due(&mut self.world)?;
         }
@@ -430,44 +443,6 @@ impl<'a> Runner<'a> {
             if self.plan.revision >= 5 { self.record_step(step)? } else { unrecorded.push(step) }
         }
         unrecorded.into_iter().try_for_each(|step| self.record_step(step))
-    }
-
-    fn record_step(&mut self, mut step: Step) -> Result<(), RunError> {
-        let at = self.elapsed();
-        if self.clients.busy_count() > 0 {
-            self.nemesis.observe_operation();
-        }
-        // A script names a fault differently than the random nemesis that first injected it. With
-        // the recorded names, a faithful replay has the trace hash of the recorded run.
-        let recorded = &self.plan.recorded_steps;
-        let position = recorded.partition_point(|entry| entry.index < self.next_index);
-        if let [request, result, ..] = &recorded[position..]
-            && (request.index, request.time_ns) == (self.next_index, at.as_ns())
-            && result.value == step.result
-        {
-            (step.f, step.request) = (request.f.clone(), request.value.clone());
-        }
-        self.observer.event(&Event::Fault { at, fault: &step.fault, has_begun: step.has_begun });
-        for value in [step.request, step.result] {
-            let mut operation = Operation::nemesis(step.f.clone(), value);
-            self.record(&mut operation);
-            self.observer.operation(operation);
-        }
-        self.cluster.take_spawn_failure().map_or(Ok(()), |error| Err(error.into()))
-    }
-
-    /// Gives an operation its index and time, and writes it to the journal.
-    fn record(&mut self, operation: &mut Operation) {
-        operation.index = self.next_index;
-        operation.time_ns = self.elapsed().as_ns();
-        self.next_index += 1;
-        if let Some(contact) = self.contact.as_mut().filter(|_| self.plan.revision >= 5) {
-            contact.observe(&self.world, operation);
-        }
-        self.record.clear();
-        operation_record::encode(operation, &mut self.record);
-        self.world.append_user_record(&self.record);
-        self.clients.observe(operation);
     }
 
     /// The time since the first operation could start.

@@ -20,7 +20,7 @@
 //! - `exit`: describes a server or client that has exited;
 //! - `preparation`: runs the `prepare` commands.
 
-mod command;
+pub(crate) mod command;
 pub(crate) mod exit;
 pub(crate) mod folders;
 mod logs;
@@ -91,6 +91,8 @@ pub(crate) struct Servers {
     masked: Secrets,
     /// Whether all roles have become ready. Later starts are not awaited.
     pub(crate) are_ready: bool,
+    /// Whether the run has a deploy. Otherwise a launcher without tasks need not watch its input.
+    pub(crate) has_deploys: bool,
 }
 
 impl Servers {
@@ -149,6 +151,7 @@ impl Servers {
             logs,
             masked: Secrets::default(),
             are_ready: false,
+            has_deploys: false,
         })
     }
 
@@ -163,8 +166,9 @@ impl Servers {
         let mut commands =
             command::of_host(&self.file, &self.definition, scope, !self.logs.has(node))
                 .map_err(|mistake| spawn_error(node, &self.file, &mistake))?;
-        if self.are_ready {
-            commands.iter_mut().for_each(|command| command.probe = None);
+        for command in &mut commands {
+            command.probe.take_if(|_| self.are_ready);
+            command.is_deployed = self.has_deploys;
         }
         if !launcher.directory.exists() {
             let is_unprivileged = commands.iter().any(|command| command.is_unprivileged);

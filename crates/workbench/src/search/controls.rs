@@ -4,13 +4,12 @@ use std::time::Duration;
 
 use glomers_check::Validity;
 
-use super::judge::{Change, Control, Evidence, Next, Ruling, Suspects, disturbed, judge};
-use super::trial::{self, Action, DOWNTIME, Trial};
+use super::inquiry::{self, with_rulings};
+use super::judge::{Change, Control, Evidence, Next, Ruling, Suspects, judge};
+use super::trial::Trial;
 use crate::executor::ExecuteError;
-use crate::plan::service::TestRule;
-use crate::plan::span::Span;
-use crate::plan::{FaultScript, KillStorage, Plan};
-use crate::run::nemeses::KILL;
+use crate::plan::cases::{CaseResult, Fate};
+use crate::plan::{KillStorage, Plan};
 use crate::run::{CheckedPlan, registry};
 use crate::verdict::Conclusion;
 
@@ -18,8 +17,6 @@ use crate::verdict::Conclusion;
 pub(crate) const LONG_RECOVERY: Duration = Duration::from_secs(90);
 /// After an outage, the nodes get this long, and twice the outage, as an unbounded backoff needs.
 const OUTAGE_RECOVERY: Duration = Duration::from_secs(130);
-/// The most by which a control extends an outage.
-const MAX_EXTENSION: Duration = Duration::from_secs(600);
 
 /// The choices that a search has made itself. What the user has chosen is never an excuse.
 #[derive(Debug, Clone, Copy, Default)]
@@ -34,6 +31,8 @@ pub(crate) struct Choices<'a> {
     pub(super) trial: Option<&'a Trial>,
     /// The changes that the judge has ordered before.
     pub(super) changes: &'a [Change],
+    /// Whether the caller applies [`Settled::rulings`], which saves a run.
+    pub(super) applies_rulings: bool,
 }
 
 /// The run that has the verdict on a seed.
@@ -43,13 +42,16 @@ pub(crate) struct Settled<T> {
     pub(crate) run: T,
     /// Whether the seed passes if its kills keep unsynced data.
     pub(crate) needs_power: bool,
+    /// The fates of the cases that are still open in `run`. None of them is wrong.
+    pub(crate) rulings: Vec<CaseResult>,
 }
 
 /// What the controls have shown.
 pub(super) struct Review<T> {
     ruling: Ruling,
-    /// The run with a longer wait, if it has the verdict.
-    pub(super) longer: Option<(CheckedPlan, T)>,
+    rulings: Vec<CaseResult>,
+    /// The control that has the verdict, if one has.
+    pub(super) replacement: Option<(CheckedPlan, T)>,
     needs_power: bool,
 }
 
@@ -67,10 +69,10 @@ impl Choices<'_> {
         conclusion: impl Fn(&T) -> &Conclusion,
     ) -> Result<Settled<T>, ExecuteError> {
         let first = run(plan)?;
-        let Review { ruling, longer, needs_power } =
+        let Review { ruling, rulings, replacement, needs_power } =
             self.review(plan, conclusion(&first), run, &conclusion)?;
-        let (plan, run) = longer.unwrap_or_else(|| (plan.clone(), first));
-        Ok(Settled { ruling, plan, run, needs_power })
+        let (plan, run) = replacement.unwrap_or_else(|| (plan.clone(), first));
+        Ok(Settled { ruling, plan, run, needs_power, rulings })
     }
 
     /// Calls `run` for each control that the `first` run of a plan needs.
@@ -86,46 +88,57 @@ impl Choices<'_> {
             overlap: self.overlap.is_some(),
             power: self.power,
             aim: self.trial.is_some(),
-            outage: self.trial.and_then(Trial::outage).is_some(),
             changes: self.changes,
         };
         let evidence = Evidence::of(plan, first);
-        let (mut controls, mut longer) = (Vec::new(), None::<(CheckedPlan, T)>);
+        let (mut controls, mut rulings) = (Vec::new(), Vec::new());
+        let mut replacement = None::<(CheckedPlan, T)>;
         let ruling = loop {
             let control = match judge(evidence, &controls, suspects) {
                 Next::Run(control) => control,
                 Next::Done(ruling) => break ruling,
             };
-            // Once the nodes have needed more time, further controls give it to them too.
-            let latest = longer.as_ref().map_or(plan, |(plan, _)| plan);
-            let changed = CheckedPlan::new(self.plan_of(control, latest, first))?;
+            // Further controls build on the run that has the verdict so far.
+            let (latest, decisive) =
+                replacement.as_ref().map_or((plan, first), |(plan, run)| (plan, conclusion(run)));
+            let changed = match control {
+                Control::WithoutFaults => only_overlap(latest, self.overlap.unwrap_or_default()),
+                Control::LongerWait => longer_wait(latest, self.long_recovery()),
+                Control::WithPower => {
+                    Plan { nemesis_kill_storage: KillStorage::Kept, ..Plan::clone(latest) }
+                }
+                Control::Ruled => {
+                    let recovery = if suspects.wait { self.long_recovery() } else { plan.recovery };
+                    let account =
+                        |plan: &CheckedPlan| Ok(conclusion(&run(plan)?).facts.account.clone());
+                    rulings = inquiry::rulings(latest, decisive, recovery, &account)?;
+                    let is_wrong = rulings.iter().any(|it| it.ground.fate() == Fate::Wrong);
+                    if rulings.is_empty() || self.applies_rulings && !is_wrong {
+                        controls.push((control, evidence.without_kills()));
+                        continue;
+                    }
+                    with_rulings(latest, &std::mem::take(&mut rulings))
+                }
+            };
+            let changed = CheckedPlan::new(changed)?;
             let result = run(&changed)?;
-            controls.push((control, Evidence::of(&changed, conclusion(&result))));
-            if control == Control::LongerWait {
-                longer = Some((changed, result));
+            let found = Evidence::of(&changed, conclusion(&result));
+            controls.push((control, found));
+            if control == Control::Ruled
+                || control == Control::LongerWait && evidence.yields_to(found)
+            {
+                replacement = Some((changed, result));
             }
         };
         let needs_power = controls
             .iter()
             .any(|it| (it.0, it.1.validity) == (Control::WithPower, Validity::Valid));
-        Ok(Review { ruling, longer: longer.filter(|_| ruling == Ruling::Waited), needs_power })
+        Ok(Review { ruling, rulings, replacement, needs_power })
     }
 
     fn long_recovery(self) -> Duration {
         let outage = self.trial.and_then(Trial::outage);
         outage.map_or(LONG_RECOVERY, |lasts| OUTAGE_RECOVERY + 2 * lasts)
-    }
-
-    fn plan_of(self, control: Control, plan: &Plan, first: &Conclusion) -> Plan {
-        match control {
-            Control::WithoutFaults => only_overlap(plan, self.overlap.unwrap_or_default()),
-            Control::LongerOutage => {
-                longer_outage(plan, self.trial.expect("an outage is a trial").clone(), first)
-            }
-            Control::LongerWait => longer_wait(plan, self.long_recovery()),
-            Control::Restart => with_restart(plan),
-            Control::WithPower => Plan { nemesis_kill_storage: KillStorage::Kept, ..plan.clone() },
-        }
     }
 }
 
@@ -150,34 +163,4 @@ fn longer_wait(plan: &Plan, recovery: Duration) -> Plan {
         plan.liveness = plan.liveness.max(recovery);
     }
     plan
-}
-
-/// A suite that has given up on one case still tries the others, so it gets ten times as long.
-fn longer_outage(plan: &Plan, mut trial: Trial, first: &Conclusion) -> Plan {
-    if let (Action::Outage { lasts, .. }, Some(failed)) = (&mut trial.action, disturbed(first)) {
-        let wanted = 10 * failed.end.saturating_sub(failed.start);
-        *lasts = wanted.min(plan.test_options().timeout).clamp(*lasts, *lasts + MAX_EXTENSION);
-    }
-    let mut plan = trial.plan(plan);
-    plan.test_rules.insert(TestRule::Probe);
-    plan
-}
-
-fn with_restart(plan: &Plan) -> Plan {
-    let hosts: Vec<_> =
-        plan.hosts().into_iter().filter(|it| it.accepts(KILL)).map(|it| it.name).collect();
-    let mut script = plan.nemesis_script.as_ref().map_or("", FaultScript::text).to_owned();
-    if !hosts.is_empty() {
-        script += &format!(
-            "at {} for {} kill {}\n",
-            Span(plan.time_limit),
-            Span(DOWNTIME),
-            trial::list(&hosts)
-        );
-    }
-    Plan {
-        nemesis_script: Some(FaultScript::new(script)),
-        time_limit: plan.time_limit + 2 * DOWNTIME,
-        ..plan.clone()
-    }
 }

@@ -1,30 +1,29 @@
 //! Decides whether the result of a seed counts.
 //!
-//! A search chooses how long it waits for the nodes, how long an outage lasts, and whether a test
-//! runs beside itself. Each choice can fail a correct system. The first run is the evidence, and a
-//! control run excuses it only by demonstrating that the choice is to blame.
+//! A search chooses how long it waits for the nodes, and whether a test runs beside itself. Each
+//! choice can fail a correct system. The first run is the evidence, and a control run excuses it
+//! only by demonstrating that the choice is to blame.
 
 use glomers_check::{Finding, FindingKind, Validity};
 
+use super::inquiry;
 use crate::plan::Plan;
+use crate::plan::cases::Fate;
 use crate::plan::service::TestRule;
 use crate::run::nemeses::KILL;
-use crate::verdict::facts::Execution;
+use crate::verdict::decision::decide;
+use crate::verdict::facts::{End, Part};
 use crate::verdict::{Conclusion, Sufficiency};
-use crate::workloads::test_program::ALLOWED_FAILURES;
 
 /// The first run with one change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Control {
     /// The executions of the test overlap as before, but there are no faults.
     WithoutFaults,
-    /// The outage continues, to see whether the test gives up during it.
-    LongerOutage,
     /// The operations and faults are the same, and the nodes then get more time.
     LongerWait,
-    /// All hosts restart after the outage. That cures a service which is stuck, but does not remove
-    /// what an unfinished test has left behind.
-    Restart,
+    /// The open cases of a test have the fates that their [inquiry] finds.
+    Ruled,
     /// Kills keep unsynced data. This explains a failure, and never excuses it.
     WithPower,
 }
@@ -36,12 +35,6 @@ pub(crate) enum Change {
     Aim,
     /// The test fails beside itself without faults, so it runs alone.
     Serialize,
-    /// The test fails by itself while this outage lasts, which is no bug.
-    AllowGivingUp,
-    /// A restart cures the failure, so it is not due to the test's leftovers.
-    BlameService,
-    /// The test's leftovers may be the cause, so the outage begins after the test.
-    SpareTest,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,9 +59,8 @@ pub(crate) struct Suspects<'a> {
     pub(crate) wait: bool,
     pub(crate) overlap: bool,
     pub(crate) power: bool,
-    /// Whether it has planned the fault, and whether that is an outage.
+    /// Whether it has planned the fault.
     pub(crate) aim: bool,
-    pub(crate) outage: bool,
     /// No change is ordered twice.
     pub(crate) changes: &'a [Change],
 }
@@ -84,11 +76,9 @@ pub(crate) struct Evidence {
     lack: Option<Lack>,
     /// Whether concurrent executions of the test have failed, and no server has.
     fails_in_overlap: bool,
-    /// Whether an execution that met the last fault failed after its end, or by itself before.
-    fails_after_outage: bool,
-    fails_in_outage: bool,
-    /// Whether it is unknown after an execution that a fault has interrupted.
-    may_have_leftovers: bool,
+    /// Whether it is valid, apart from the cases of a test that failed under the faults.
+    has_recovered: bool,
+    has_open_cases: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -111,7 +101,7 @@ fn rule(
     result: impl Fn(Control) -> Result<Evidence, Control>,
     open: Suspects<'_>,
 ) -> Result<Ruling, Control> {
-    use Change::{Aim, AllowGivingUp, BlameService, Serialize, SpareTest};
+    use Change::{Aim, Serialize};
     let is_new = |change| !open.changes.contains(&change);
     if first.validity == Validity::Valid {
         let is_missed = first.has_missed_trigger && open.aim && is_new(Aim);
@@ -124,23 +114,15 @@ fn rule(
     {
         return Ok(Ruling::Again(Serialize));
     }
-    if first.fails_after_outage
-        && open.outage
-        && is_new(AllowGivingUp)
-        && result(Control::LongerOutage)?.fails_in_outage
-    {
-        return Ok(Ruling::Again(AllowGivingUp));
-    }
     let (mut ruling, mut decisive) = (Ruling::Stands, first);
-    if let Some(lack) = first.lack.filter(|_| open.wait) {
+    if first.lack.is_some() && open.wait {
         let longer = result(Control::LongerWait)?;
-        if lack == Lack::Answers || longer.validity == Validity::Valid {
+        if first.yields_to(longer) {
             (ruling, decisive) = (Ruling::Waited, longer);
         }
     }
-    if decisive.may_have_leftovers && open.outage && is_new(BlameService) && is_new(SpareTest) {
-        let is_cured = result(Control::Restart)?.validity == Validity::Valid;
-        return Ok(Ruling::Again(if is_cured { BlameService } else { SpareTest }));
+    if decisive.has_open_cases {
+        decisive = result(Control::Ruled)?;
     }
     if decisive.validity != Validity::Valid && decisive.has_kills && open.power {
         result(Control::WithPower)?;
@@ -165,6 +147,16 @@ pub(crate) fn is_inconclusive(run: &Conclusion, conditions: Conditions) -> bool 
 }
 
 impl Evidence {
+    /// Whether the run with a longer wait has the verdict instead of this one.
+    pub(super) fn yields_to(self, longer: Self) -> bool {
+        self.lack == Some(Lack::Answers) || longer.has_recovered
+    }
+
+    /// The same run, with no failure that its kills would have to explain.
+    pub(super) fn without_kills(self) -> Self {
+        Self { has_kills: false, ..self }
+    }
+
     pub(crate) fn of(plan: &Plan, run: &Conclusion) -> Self {
         use FindingKind::{CheckFailed, TestConnectionError, TestFailed, TestTimeout};
         let kinds: Vec<FindingKind> = match (&run.failure, run.validity) {
@@ -177,12 +169,8 @@ impl Evidence {
             && kinds.iter().any(is_of_run)
             && (run.failure.is_none()
                 || kinds.iter().all(|it| is_of_run(it) || *it == CheckFailed));
-        let (account, is_unknown) = (&run.facts.account, run.validity == Validity::Unknown);
+        let account = &run.facts.account;
         let has_faults = account.hits().next().is_some();
-        let healed = account.faults.last().map(|fault| fault.end);
-        let gives_up = |it: &Execution| {
-            !it.is_ok && Some(it.end) <= healed && it.end < it.start + plan.test_options().timeout
-        };
         Self {
             validity: run.validity,
             has_faults,
@@ -190,18 +178,26 @@ impl Evidence {
             has_missed_trigger: account.has_missed_trigger(),
             lack: Lack::of(plan, run, &kinds).filter(|lack| has_faults || *lack == Lack::Results),
             fails_in_overlap,
-            fails_after_outage: disturbed(run).is_some_and(|it| Some(it.end) > healed),
-            fails_in_outage: run.facts.executions.iter().any(gives_up),
-            may_have_leftovers: is_unknown
-                && run.results.get("workload").is_some_and(|it| it.get(ALLOWED_FAILURES).is_some()),
+            has_recovered: run.validity == Validity::Valid || is_only_about_cases(run),
+            has_open_cases: account.test.cases.iter().any(|case| inquiry::is_open(plan, case)),
         }
     }
 }
 
-/// The first failed execution that began before the end of the last fault.
-pub(super) fn disturbed(run: &Conclusion) -> Option<&Execution> {
-    let healed = run.facts.account.faults.last()?.end;
-    run.facts.executions.iter().find(|it| !it.is_ok && it.start <= healed)
+/// Whether all that keeps a run from being valid are cases that failed before the recovery.
+fn is_only_about_cases(run: &Conclusion) -> bool {
+    let results = run.facts.account.test.cases.iter().map(|case| &case.result);
+    let mut failures = results.filter(|it| it.ground.fate() < Fate::Accepted).peekable();
+    failures.peek().is_some()
+        && failures.all(|it| !it.is_final)
+        && validity_without_cases(run) == Validity::Valid
+}
+
+/// The verdict on the run of a test program, if none of its cases counted.
+pub(super) fn validity_without_cases(run: &Conclusion) -> Validity {
+    let mut facts = run.facts.clone();
+    facts.checks.retain(|check| check.part != Part::Workload);
+    decide(&facts).validity
 }
 
 impl Lack {
@@ -217,6 +213,13 @@ impl Lack {
         };
         if is_unanswered {
             return Some(Self::Answers);
+        }
+        if let Some(last) = account.test.cases.last() {
+            let has_waited = last.result.is_final || run.facts.end == End::Complete;
+            let is_curable = run.failure.is_none()
+                || kinds.iter().all(|it| may_be_late(it) || *it == FindingKind::TestFailed);
+            return (has_waited && is_curable && !is_only_about_cases(run))
+                .then_some(Self::Results);
         }
         // Until the end of the wait, a longer run would be the same.
         let has_waited = account.ended >= account.ready + plan.time_limit + plan.recovery;

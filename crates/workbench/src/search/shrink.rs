@@ -318,8 +318,8 @@ pub(crate) fn try_plan(
     let Finished { conclusion, history } = executor.run(Job::new(&plan).with_history())?;
     let is_excused = conclusion.failure.is_some() && {
         let control = |plan: &CheckedPlan| Ok(executor.run(Job::new(plan))?.conclusion);
-        let longer = choices.review(&plan, &conclusion, control, |run| run)?.longer;
-        longer.is_some_and(|(_, run)| run.validity == Validity::Valid)
+        let decisive = choices.review(&plan, &conclusion, control, |run| run)?.replacement;
+        decisive.is_some_and(|(_, run)| run.validity == Validity::Valid)
     };
     Ok(if is_excused { TriedRun::default() } else { TriedRun::new(&plan, conclusion, &history) })
 }

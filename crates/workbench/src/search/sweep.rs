@@ -8,6 +8,7 @@
 //! - `strategies`: the table of the ways to look for bugs; `turn` and `swarm`: their shared steps;
 //! - `behavior`: what a run did, as a set of features, and an estimate of what is still unseen;
 //! - `goals`: the nodes' assertions that must hold in at least one run;
+//! - `cases`: the fates of a test program's cases, and the rows to review;
 //! - `doubts`: the seeds that are unknown, or valid only with an excuse;
 //! - `report`: the failures in groups, and the verdict; `effects`: what each strategy did;
 //! - `coverage` and `grid`: the planned runs that were tried;
@@ -15,6 +16,7 @@
 
 mod behavior;
 pub(crate) mod campaign;
+pub(crate) mod cases;
 pub(crate) mod coverage;
 pub(crate) mod doubts;
 pub(crate) mod effects;
@@ -47,6 +49,7 @@ pub use self::released::{sweep, vary, with_default_faults};
 pub use self::report::{Group, Report};
 pub use self::seed::Seed;
 use super::judge::{Conditions, is_inconclusive};
+use crate::plan::cases::CaseResult;
 use crate::run::account::CommandTally;
 use crate::run::nemeses::STALL;
 use crate::text::count;
@@ -121,6 +124,9 @@ pub struct SeedResult {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub allowed_failures: Vec<String>,
+    /// The cases of a test program that met a fault, or failed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub cases: Vec<CaseResult>,
     /// What would decide the run, or rule out a choice that its failure may need.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -202,6 +208,7 @@ impl SeedResult {
             .find(|it| is_undecided_test && it.remark == Some(RemarkKind::Hint));
         Self {
             service: None,
+            cases: cases::of(account),
             recovered_slowly: false,
             commands: account.commands.clone(),
             symptom: conclusion.failure.as_ref().and_then(|failure| failure.symptom.clone()),

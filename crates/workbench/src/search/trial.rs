@@ -8,7 +8,7 @@ use glomers_protocol::NodeId;
 use super::points::{covers, points};
 use crate::plan::service::{Point, PointKind, TestRule};
 use crate::plan::span::Span;
-use crate::plan::{FaultScript, Load, OperatorCommand, Plan, PlannedHost};
+use crate::plan::{FaultScript, Load, OperatorCommand, Plan, PlannedHost, PlannedOperation};
 use crate::run::nemeses::OPERATOR;
 use crate::run::requests::Entry;
 use crate::workloads::test_program::execution;
@@ -21,6 +21,10 @@ const SLACK: Duration = Duration::from_secs(1);
 const ROUNDS: usize = 3;
 /// The time from one kill of a flapping host to the next.
 const FLAP_PERIOD_S: usize = 8;
+/// A late reply waits for its receiver's timeout, if that is at most about a minute.
+const MAX_LATENESS: Duration = Duration::from_secs(70);
+/// Docker's time between SIGTERM and SIGKILL.
+const GRACE_PERIOD: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Trial {
@@ -39,6 +43,14 @@ pub(super) enum Action {
     LoseReply,
     CutPower,
     LoseRequest,
+    LateReply,
+    /// The sender of a request gets SIGTERM, or the host that syncs.
+    Deploy,
+    /// A host is killed halfway through a silence: before the reply, or after it.
+    KillWaiting {
+        host: NodeId,
+        is_after_reply: bool,
+    },
     Outage {
         kind: Outage,
         hosts: Vec<NodeId>,
@@ -59,6 +71,8 @@ pub(super) enum Outage {
     Kill,
     /// Short kills, one after another. Some state goes wrong only at a later reconnection.
     Flap,
+    /// A kill, during which the test is executed this many times. Some state leaks with each error.
+    Busy(usize),
     Pause,
     Isolate,
     /// A power failure, of which the peers learn only when they send something.
@@ -69,7 +83,7 @@ impl Outage {
     /// The name of its fault.
     pub(super) fn name(self) -> &'static str {
         match self {
-            Self::Kill | Self::Flap | Self::Vanish => "kill",
+            Self::Kill | Self::Flap | Self::Busy(_) | Self::Vanish => "kill",
             Self::Pause => "pause",
             Self::Isolate => "partition",
         }
@@ -80,6 +94,7 @@ impl Trial {
     pub(super) fn new(action: Action, point: Option<&Point>, duration: Duration) -> Self {
         // In the middle of the test, there is data to lose and work left to do.
         let occurrence = point.map_or(0, |point| (point.occurrences.len() - 1) / 2);
+        let duration = point.and_then(|point| point.context.alone).unwrap_or(duration);
         Self { action, point: point.cloned(), occurrence, duration }
     }
 
@@ -123,7 +138,22 @@ impl Trial {
         plan.nemesis_script =
             Some(FaultScript::new(first_kill.unwrap_or_default() + &self.script(base)));
         let window = Duration::from_secs((2 * expected + SLACK).as_secs() + 1);
-        plan.time_limit = window + self.outage().unwrap_or(DOWNTIME);
+        plan.time_limit = window
+            + match self.action {
+                Action::Outage { lasts, .. } => lasts,
+                Action::LateReply => MAX_LATENESS,
+                Action::Deploy => GRACE_PERIOD,
+                _ => self.delay() + DOWNTIME,
+            };
+        if let Action::Outage { kind: Outage::Busy(count), lasts, .. } = self.action {
+            let at = |index| expected + lasts * index / (count as u32 + 1);
+            let further =
+                (1..=count as u32).map(|index| PlannedOperation { at: at(index), ..execution(0) });
+            plan.operations.get_or_insert_default().extend(further);
+        }
+        let alone = self.point.as_ref().map(|it| &it.context).filter(|it| it.alone.is_some());
+        plan.test_rules.extend(alone.and_then(|it| it.case.clone()).map(TestRule::Only));
+        plan.test_rules.insert(TestRule::EndsEarly);
         plan.test_rules.extend(self.outage().map(|_| TestRule::Outage));
         plan
     }
@@ -132,9 +162,9 @@ impl Trial {
     pub(super) fn retarget(&mut self, hosts: &[PlannedHost], requests: &[Entry]) -> Option<()> {
         let old = self.point.as_mut()?;
         let words = |entry: &Entry| {
-            if entry.has_words(&old.words) { old.words.clone() } else { entry.shape.clone() }
+            if entry.has_words(&old.words) { old.words.clone() } else { entry.name.clone() }
         };
-        let points = points(hosts, requests, Duration::MAX, words);
+        let points = points(hosts, requests, &[], words);
         match points.into_iter().find(|new| covers(hosts, old, new)) {
             Some(new) => {
                 (old.src, old.dest, old.occurrences, self.occurrence) =
@@ -150,6 +180,16 @@ impl Trial {
         Some(occurrences[self.occurrence % occurrences.len()])
     }
 
+    /// The time from the trigger to the fault.
+    fn delay(&self) -> Duration {
+        match (&self.action, &self.point) {
+            (Action::KillWaiting { is_after_reply, .. }, Some(point)) => {
+                point.context.silences[usize::from(*is_after_reply)] / 2
+            }
+            _ => Duration::ZERO,
+        }
+    }
+
     /// The start of a statement.
     fn start(&self, delay: Duration) -> String {
         let Some((point, (count, _))) = self.point.as_ref().zip(self.aim()) else {
@@ -158,7 +198,13 @@ impl Trial {
         let Point { src, dest, words, .. } = point;
         let trigger = match (point.kind, &self.action) {
             (PointKind::Sync, _) => format!("{dest} syncs"),
-            (_, Action::LoseReply | Action::CutPower) => {
+            (
+                _,
+                Action::LoseReply
+                | Action::LateReply
+                | Action::CutPower
+                | Action::KillWaiting { is_after_reply: true, .. },
+            ) => {
                 format!("{dest} answers {words:?} from {src}")
             }
             _ => format!("{src} requests {words:?} from {dest}"),
@@ -175,12 +221,14 @@ impl Trial {
     }
 
     pub(super) fn script(&self, plan: &Plan) -> String {
-        let (start, downtime) = (self.start(Duration::ZERO), Span(DOWNTIME));
+        let (start, downtime) = (self.start(self.delay()), Span(DOWNTIME));
         match (&self.action, &self.point) {
             (Action::Outage { kind, hosts, lasts }, _) => {
                 let fault = match kind {
                     Outage::Flap => return self.flaps(hosts, *lasts),
-                    Outage::Kill | Outage::Vanish => format!("kill {}", list(hosts)),
+                    Outage::Kill | Outage::Busy(_) | Outage::Vanish => {
+                        format!("kill {}", list(hosts))
+                    }
                     Outage::Pause => format!("pause {}", list(hosts)),
                     Outage::Isolate => {
                         format!("cut {} from {}", list(hosts), list(&peers(plan, hosts)))
@@ -189,8 +237,16 @@ impl Trial {
                 format!("{start} for {} {fault}\n", Span(*lasts))
             }
             (Action::Overlap(_) | Action::Command { .. }, _) | (_, None) => String::new(),
-            (Action::KillSender, Some(Point { src, .. })) => {
-                format!("{start} for {downtime} kill {src}\n")
+            (Action::KillSender, Some(Point { src: host, .. }))
+            | (Action::KillWaiting { host, .. }, _) => {
+                format!("{start} for {downtime} kill {host}\n")
+            }
+            (Action::Deploy, Some(Point { kind, src, dest, .. })) => {
+                let host = if *kind == PointKind::Sync { dest } else { src };
+                format!("{start} for {} deploy {host}\n", Span(GRACE_PERIOD))
+            }
+            (Action::LateReply, _) => {
+                format!("{start} for {} hold replies on this connection\n", Span(MAX_LATENESS))
             }
             // This trial is about the disk, so the peers learn that their connections are gone.
             (Action::CutPower, Some(Point { dest, .. })) => {
@@ -202,7 +258,7 @@ impl Trial {
             (_, Some(Point { kind: PointKind::Datagram, src, dest, .. })) => {
                 format!("{start} for 100ms cut {src} to {dest}\n")
             }
-            (_, Some(Point { src, dest, .. })) => format!("{start} reset {src} from {dest}\n"),
+            _ => format!("{start} reset this connection\n"),
         }
     }
 }
@@ -249,6 +305,12 @@ impl fmt::Display for Action {
             Self::LoseReply => formatter.write_str("lost reply"),
             Self::CutPower => formatter.write_str("power failure"),
             Self::LoseRequest => formatter.write_str("lost request"),
+            Self::LateReply => formatter.write_str("late reply"),
+            Self::Deploy => formatter.write_str("deploy"),
+            Self::KillWaiting { is_after_reply: false, .. } => {
+                formatter.write_str("kill before the reply")
+            }
+            Self::KillWaiting { .. } => formatter.write_str("kill in the next wait"),
             Self::Overlap(count) => write!(formatter, "{count} concurrent executions"),
             Self::Command { command, fault, .. } => {
                 write!(formatter, "operator command `{}`, with its host {fault}", command.name)
@@ -268,6 +330,10 @@ impl fmt::Display for Point {
             PointKind::Sync => write!(formatter, "the sync after {src} → {dest} {words:?}")?,
             _ => write!(formatter, "{src} → {dest} {words:?}")?,
         }
+        self.context
+            .after
+            .iter()
+            .try_for_each(|request| write!(formatter, " after {request:?}"))?;
         self.after_kill_of.iter().try_for_each(|host| write!(formatter, " after a kill of {host}"))
     }
 }
@@ -284,6 +350,7 @@ impl fmt::Display for Outage {
         formatter.write_str(match self {
             Self::Kill => "down",
             Self::Flap => "restarting repeatedly",
+            Self::Busy(_) => "down under load",
             Self::Pause => "paused",
             Self::Isolate => "isolated",
             Self::Vanish => "without power",

@@ -1,8 +1,9 @@
 //! The workload of a cluster file's `[test]`. One operation is one execution of the test, which the
 //! launcher on the test's host performs.
 
-mod blame;
 mod checker;
+pub(crate) mod completion;
+mod released;
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -11,13 +12,15 @@ use std::time::Duration;
 
 use glomers_check::registry::Entry;
 use glomers_node::Time;
+use serde_json::json;
 
-pub(crate) use self::blame::Requests;
-use self::blame::{ALLOWED_TO_FAIL, LISTED, RETRIED};
 use self::checker::Executions;
-pub(crate) use self::checker::{ALLOWED_FAILURES, CLOSED_PORT, grouped_messages, outcome};
+pub(crate) use self::checker::{ALLOWED_FAILURES, CLOSED_PORT, grouped_messages, outcome, whole};
+use self::completion::{RETRIED, is_retried};
+use self::released::{ALLOWED_TO_FAIL, LISTED};
 use super::prelude::*;
 use crate::plan::PlannedOperation;
+use crate::plan::cases::{CaseRequest, Fate};
 use crate::plan::cluster_file::TEST;
 use crate::plan::cluster_file::definition::{self, TestOptions};
 use crate::plan::service::TestRule;
@@ -42,6 +45,15 @@ const RUN: Rpc = Rpc {
 
 const CHECK: Rpc =
     Rpc { name: definition::CHECK, doc: "Executes the check.", reply_name: "check_ok", ..RUN };
+
+/// Since revision 6, the launcher reports the cases.
+const RUN_CASES: Rpc = Rpc {
+    reply: &[
+        Field { name: "cases", shape: Shape::Any },
+        Field { name: "elapsed_us", shape: Shape::Integer },
+    ],
+    ..RUN
+};
 
 /// How much longer than the test's timeout a client waits for the launcher, which enforces it.
 const REPLY_MARGIN: Duration = Duration::from_secs(1);
@@ -88,15 +100,20 @@ fn build(plan: &Plan) -> Workload {
         has_failed: if has(TestRule::Lenient) { Rc::clone(&is_run_due) } else { Rc::default() },
     };
     let ending = Ending {
-        is_run_due: if options.runs_once { Rc::default() } else { is_run_due },
+        is_run_due: if options.runs_once || has(TestRule::NoRecovery) {
+            Rc::default()
+        } else {
+            is_run_due
+        },
         retries: if has(TestRule::Lenient) { FINAL_TRIES - 1 } else { 0 },
         is_check_due: options.has_check,
         recovery: plan.recovery,
         due: Some(Time::ZERO),
     };
+    let is_unchecked = has(TestRule::Probe) || has(TestRule::NoRecovery) && !options.has_check;
     let launcher = Launcher { options, rules: plan.test_rules.clone(), revision: plan.revision };
     let workload = Workload::new(runs, launcher);
-    if has(TestRule::Probe) { workload } else { workload.ending_with(ending) }
+    if is_unchecked { workload } else { workload.ending_with(ending) }
 }
 
 /// Generates the executions under faults, on any threads.
@@ -156,7 +173,7 @@ impl Generator for Ending {
 
     fn observe(&mut self, _: usize, operation: &Operation) {
         if !operation.is_invoke() {
-            self.is_run_due.set(blame::is_retried(operation));
+            self.is_run_due.set(is_retried(operation));
             let pause = if self.is_run_due.get() { RETRY_DELAY } else { self.recovery };
             self.due = Some(Time::from_ns(operation.time_ns) + pause);
         }
@@ -176,19 +193,35 @@ impl Client for Launcher {
     }
 
     fn invoke(&self, connection: Connection, mut operation: Operation) -> Completion {
-        let TestOptions { allows_failure, allowed_messages, timeout, .. } = self.options.clone();
+        let (options, revision) = (self.options.clone(), self.revision);
         let is_run = operation.f == RUN.name;
         let allowance =
-            (allows_failure && (is_run || self.revision >= 5)).then_some(ALLOWED_TO_FAIL);
-        let keys = self.rules.iter().map(|rule| rule.key()).chain(allowance);
+            (options.allows_failure && (is_run || revision >= 5)).then_some(ALLOWED_TO_FAIL);
+        let keys = self.rules.iter().filter_map(TestRule::key).chain(allowance);
         operation.extra.extend(keys.map(|key| (key.into(), true.into())));
+        let mut request =
+            CaseRequest { results: options.results.clone(), ..CaseRequest::default() };
+        let mut timeout = options.timeout + REPLY_MARGIN;
+        for rule in &self.rules {
+            match rule {
+                TestRule::Only(case) => request.only = Some(case.clone()),
+                TestRule::Timeout(limit) => request.timeout_ms = Some(limit.as_millis() as u64),
+                TestRule::Held(_, lasts) => timeout = timeout.saturating_add(*lasts),
+                _ => {}
+            }
+        }
         Box::pin(async move {
-            let rpc = if is_run { &RUN } else { &CHECK };
-            let reply = connection.call(rpc, &fields([]), timeout + REPLY_MARGIN).await;
+            let (rpc, body) = match is_run {
+                true if revision >= 6 => (&RUN_CASES, json!({ "cases": request })),
+                true => (&RUN, json!({})),
+                false => (&CHECK, json!({})),
+            };
+            let reply = connection.call(rpc, &body, timeout).await;
             let mut completion = complete(operation, reply.map(|_| Value::Nil), false);
-            let message =
-                outcome(&completion).lines().next().filter(|_| is_run && !completion.is_ok());
-            if message.is_some_and(|it| allowed_messages.iter().any(|part| it.contains(part))) {
+            if revision < 6
+                && !completion.is_ok()
+                && options.accepts(&whole(&completion), Fate::Wrong)
+            {
                 completion.extra.push((LISTED.into(), true.into()));
             }
             completion

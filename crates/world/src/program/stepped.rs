@@ -64,6 +64,9 @@ pub trait SteppedProgram: fmt::Debug {
     #[doc(hidden)]
     fn set_cpu_limit(&mut self, _limit: Duration) {}
 
+    /// Keeps this much of the time before its next step from passing on the program's clocks.
+    fn skip_time(&mut self, _duration: Duration) {}
+
     /// A thread that spins, and for how long, if the program has printed nothing since it began.
     #[doc(hidden)]
     fn silent_spin(&self, _now: Time) -> Option<(StuckThread, Duration)> {

@@ -1,13 +1,13 @@
 //! What the start and the end of a host do to connections, and resets as a fault.
 
 use glomers_lockstep::net::ConnectionError;
-use glomers_node::NodeId;
 
 use super::Stack;
 use super::machines::MachineIndex;
 use super::stream::{EndState, Stream};
-use crate::connection::{ConnectionEvent, ResetCause, Side};
+use crate::connection::{Connection, ConnectionEvent, ResetCause, Side};
 use crate::ids::HostIndex;
+use crate::network::RuleId;
 
 impl Stack<'_> {
     /// Puts a new host on the machine of its name. `loses_power` says whether a kill of that host
@@ -64,16 +64,21 @@ impl Stack<'_> {
         });
     }
 
+    pub(crate) fn connection(&self, number: u64) -> Option<Connection> {
+        Some(self.transport.streams.get(&number)?.connection.clone())
+    }
+
+    pub(crate) fn hold_until(&mut self, number: u64, from: Side, rule: RuleId) {
+        self.update(number, |_, stream| stream.queue(from).holder = Some(rule));
+    }
+
     /// Resets the selected connections at both ends at once, and returns their number. Spares those
     /// that are not yet established.
-    pub(crate) fn reset(&mut self, mut select: impl FnMut(&NodeId, &NodeId) -> bool) -> usize {
+    pub(crate) fn reset(&mut self, mut select: impl FnMut(&Connection) -> bool) -> usize {
         let mut count = 0;
         self.update_all(|stack, stream| {
             let is_open = |side: &Side| matches!(stream.end(*side).state, EndState::Open(..));
-            let connection = &stream.connection;
-            if !Side::BOTH.iter().any(is_open)
-                || !select(&connection.initiator, &connection.acceptor)
-            {
+            if !Side::BOTH.iter().any(is_open) || !select(&stream.connection) {
                 return;
             }
             for side in Side::BOTH {

@@ -23,6 +23,16 @@ pub fn surroundings(world: &mut World) -> &mut Surroundings {
     &mut world.programs.surroundings
 }
 
+/// Resumes a program that was paused for `duration`, as if its clocks had stood still.
+pub fn thaw(world: &mut World, host: HostIndex, duration: Duration) {
+    if let Some(program) = world.hosts[host.slot()].program_mut()
+        && let Engine::Stepped(stepped) = &mut program.engine
+    {
+        stepped.skip_time(duration);
+    }
+    world.resume(host);
+}
+
 impl World {
     /// Selects the machine of the programs that are started in lock step after this call.
     pub fn set_machine_model(&mut self, model: MachineModel) {

@@ -8,16 +8,32 @@ use glomers_lockstep::Process;
 use glomers_lockstep::net::Network;
 use glomers_node::{CrashLoss, NodeId, Time};
 
-use crate::connection::{Connection, ConnectionEvent};
+use crate::connection::{Connection, ConnectionEvent, Side};
 use crate::datagram::{Datagram, DatagramEvent, DatagramStatistics};
 use crate::ids::HostIndex;
 use crate::lockstep::Purpose;
 use crate::network::ConnectionStatistics;
+use crate::network::RuleId;
 use crate::program::{HostSpec, SpawnError};
 use crate::records::Payload;
 use crate::transport::{MAX_TCP_NODES, Stack, TcpOptions, Transport, client_name};
 use crate::world::World;
 use crate::world::turn::Timer;
+
+/// The connection with this number, unless both of its ends are gone.
+pub fn connection(world: &mut World, number: u64) -> Option<Connection> {
+    world.with_transport(|stack| stack.connection(number))?
+}
+
+/// Resets one connection at both ends. Returns whether it was open.
+pub fn reset_connection(world: &mut World, number: u64) -> bool {
+    world.with_transport(|stack| stack.reset(|it| it.number == number)) == Some(1)
+}
+
+/// Holds what one side of a connection sends, until `rule` is removed.
+pub fn hold_connection(world: &mut World, number: u64, from: Side, rule: RuleId) {
+    world.with_transport(|stack| stack.hold_until(number, from, rule));
+}
 
 impl World {
     /// Gives each program that starts from now on under virtual time an address and a host name.
@@ -110,7 +126,8 @@ impl World {
 
     /// Resets each open connection for which `select(initiator, acceptor)` is true, at both ends
     /// at once. Returns the number of connections.
-    pub fn reset_connections(&mut self, select: impl FnMut(&NodeId, &NodeId) -> bool) -> usize {
+    pub fn reset_connections(&mut self, mut select: impl FnMut(&NodeId, &NodeId) -> bool) -> usize {
+        let select = |it: &Connection| select(&it.initiator, &it.acceptor);
         self.with_transport(|stack| stack.reset(select)).unwrap_or(0)
     }
 

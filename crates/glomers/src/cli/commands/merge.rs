@@ -81,8 +81,11 @@ impl MergeArguments {
         let argv = current.map(|header| header.argv.as_slice());
         summary.details.extend(argv.map(|argv| replay_commands(&report, argv)));
         summary.add_page(&report, header.iter().flat_map(|it| it.grids.clone()).collect(), argv);
-        summary.store = Some(self.store.path);
         self.format.print_prose(&summary.details)?;
+        if let Some(cluster) = header.as_ref().and_then(|it| it.cluster.clone()) {
+            summary.offer_rows(cluster, &self.store.path).inspect(|advice| output::note(advice));
+        }
+        summary.store = Some(self.store.path);
         // Without this line, stdout is the same as that of a single process with `--out`.
         if let Some(line) = summary.write_page() {
             output::note(&line);

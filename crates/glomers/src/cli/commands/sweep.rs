@@ -37,7 +37,7 @@ use crate::store::sweep_file::TestIdentity;
 use crate::text::shell;
 
 /// The most seeds that a sweep runs by default, to cover its planned faults.
-const MAX_DEFAULT_SEEDS: u64 = 200;
+const MAX_DEFAULT_SEEDS: u64 = 500;
 
 /// The options of `glomers sweep`.
 #[derive(Debug, Args)]
@@ -46,7 +46,7 @@ pub(crate) struct SweepArguments {
     test: TestDescription,
 
     /// The seeds to run, such as 0..1000. The end of the range is excluded. For a service, the
-    /// default grows to cover its planned faults, up to 0..200. With --budget, the range needs no
+    /// default grows to cover its planned faults, up to 0..500. With --budget, the range needs no
     /// end, and the default is `0..`.
     #[arg(long, value_name = "RANGE", default_value = "0..100", value_parser = open_range)]
     seeds: Range<u64>,

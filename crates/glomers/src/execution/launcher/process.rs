@@ -9,6 +9,10 @@ use std::process::{Child, Command, Stdio};
 
 use glomers_workbench::run::servers::{Announcement, ServerCommand, UNPRIVILEGED_ID};
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+
+use super::cases::Printed;
 
 /// The capacity of each server's pipe. A server that fills its pipe has to wait for the launcher.
 const PIPE_BYTES: i32 = 1 << 20;
@@ -21,6 +25,8 @@ pub(super) struct Process {
     pub(super) command: ServerCommand,
     /// The last lines of a task.
     pub(super) lines: VecDeque<String>,
+    /// For a test, the cases in its output.
+    pub(super) cases: Option<Printed>,
     pub(super) child: Child,
     /// Its stdout and stderr, until it closes both.
     output: Option<PipeReader>,
@@ -48,7 +54,14 @@ impl Process {
             process.process_group(0);
         }
         let child = process.spawn()?;
-        Ok(Self { command, lines: VecDeque::new(), child, output: Some(output), line: Vec::new() })
+        Ok(Self {
+            command,
+            lines: VecDeque::new(),
+            cases: None,
+            child,
+            output: Some(output),
+            line: Vec::new(),
+        })
     }
 
     pub(super) fn output(&self) -> Option<BorrowedFd<'_>> {
@@ -92,6 +105,7 @@ impl Process {
                 text.extend_from_slice(part);
             }
             if self.command.timeout.is_some() {
+                self.cases.iter_mut().for_each(|cases| cases.read(&String::from_utf8_lossy(line)));
                 if self.lines.len() == KEPT_LINES {
                     self.lines.pop_front();
                 }
@@ -99,6 +113,10 @@ impl Process {
             }
             self.line.clear();
         }
+    }
+
+    pub(super) fn terminate(&self) {
+        let _ = kill(Pid::from_raw(self.child.id().cast_signed()), Signal::SIGTERM);
     }
 
     pub(super) fn probe(&mut self) {

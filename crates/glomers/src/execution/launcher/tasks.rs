@@ -5,6 +5,7 @@ use std::os::fd::{AsFd, BorrowedFd};
 use std::time::Duration;
 
 use glomers_protocol::{ErrorCode, RpcError};
+use glomers_workbench::internal::{CASE, CaseReport, CaseRequest, TERMINATE};
 use glomers_workbench::plan::span::Span;
 use glomers_workbench::run::servers::{Announcement, ServerCommand};
 use glomers_world::ExitStatus;
@@ -13,6 +14,7 @@ use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use serde_json::{Value, json};
 
+use super::cases::{self, Printed, Results};
 use super::failure;
 use super::process::{Process, announce, log};
 use crate::platform::clock::Stopwatch;
@@ -32,11 +34,16 @@ struct Execution {
     request: Value,
     process: Process,
     stopwatch: Stopwatch,
+    results: Option<Results>,
 }
 
 impl Tasks {
-    pub(super) fn new(commands: Vec<ServerCommand>, is_root: bool) -> io::Result<Self> {
-        let input = (!commands.is_empty()).then(io::stdin);
+    pub(super) fn new(
+        commands: Vec<ServerCommand>,
+        is_root: bool,
+        is_deployed: bool,
+    ) -> io::Result<Self> {
+        let input = (is_deployed || !commands.is_empty()).then(io::stdin);
         if let Some(input) = &input {
             fcntl(input, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
         }
@@ -54,8 +61,10 @@ impl Tasks {
         self.running.iter().map(Execution::time_left).min()
     }
 
-    /// Reports the tasks that have ended, and starts the requested ones.
-    pub(super) fn advance(&mut self, has_signal: bool) -> io::Result<()> {
+    /// Reports the tasks that have ended, and starts the requested ones. Returns whether the servers
+    /// are asked to terminate.
+    pub(super) fn advance(&mut self, has_signal: bool) -> io::Result<bool> {
+        let mut must_terminate = false;
         for mut execution in std::mem::take(&mut self.running) {
             if !execution.advance(has_signal)? {
                 self.running.push(execution);
@@ -65,28 +74,47 @@ impl Tasks {
             match input.lock().read_until(b'\n', &mut self.line) {
                 Ok(0) => self.input = None,
                 Ok(_) => {
-                    let request = serde_json::from_slice(&std::mem::take(&mut self.line))?;
-                    self.start(request)?;
+                    let request: Value = serde_json::from_slice(&std::mem::take(&mut self.line))?;
+                    if request["body"]["type"] == TERMINATE {
+                        must_terminate = true;
+                    } else {
+                        self.start(request)?;
+                    }
                 }
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
                 Err(error) => return Err(error),
             }
         }
-        Ok(())
+        Ok(must_terminate)
     }
 
     fn start(&mut self, request: Value) -> io::Result<()> {
         let command = self.commands.iter().find(|command| request["body"]["type"] == command.name);
         let command = command.ok_or_else(|| io::Error::other(format!("no task for {request}")))?;
-        match Process::start(command.clone(), self.is_root) {
-            Ok(process) => {
-                self.running.push(Execution { request, process, stopwatch: Stopwatch::start() });
+        let wanted: Option<CaseRequest> = serde_json::from_value(request["body"]["cases"].clone())?;
+        let CaseRequest { only, results, timeout_ms } = wanted.clone().unwrap_or_default();
+        let single = self.commands.iter().find(|command| command.name == CASE).zip(only);
+        let single =
+            single.and_then(|(single, case)| cases::select(single, &case, results.is_some()));
+        let mut chosen = single.unwrap_or_else(|| command.clone());
+        chosen.name.clone_from(&command.name);
+        chosen.timeout = timeout_ms.map(Duration::from_millis).or(command.timeout);
+        let results = results.map(|path| Results::watch(command.directory.as_deref(), path));
+        match Process::start(chosen, self.is_root) {
+            Ok(mut process) => {
+                process.cases = wanted.map(|_| Printed::default());
+                self.running.push(Execution {
+                    request,
+                    process,
+                    stopwatch: Stopwatch::start(),
+                    results,
+                });
                 Ok(())
             }
             Err(error) => {
                 let text = format!("could not execute {}: {error}", command.program.display());
                 log(format!("[{}] {text}\n", command.name).as_bytes());
-                report(&request, &command.name, Some(RpcError::new(ErrorCode::ABORT, text)))
+                report(&request, &command.name, Some(RpcError::new(ErrorCode::ABORT, text)), None)
             }
         }
     }
@@ -104,14 +132,17 @@ impl Execution {
     /// Copies its output. Returns whether it has ended.
     fn advance(&mut self, has_signal: bool) -> io::Result<bool> {
         let status = if has_signal { self.process.child.try_wait()? } else { None };
+        if let Some(cases) = &mut self.process.cases {
+            cases.now_us = self.stopwatch.elapsed().as_micros() as u64;
+        }
         self.process.copy_output()?;
         if status.is_none() && !self.time_left().is_zero() {
             return Ok(false);
         }
         let timeout = Span(self.timeout());
         self.process.end_line();
-        let Process { command, lines, child, .. } = &mut self.process;
-        let error = match status {
+        let Process { command, lines, child, cases, .. } = &mut self.process;
+        let mut error = match status {
             Some(status) if status.success() => None,
             Some(status) => {
                 let text = failure::describe(&ExitStatus::from(status), lines.make_contiguous());
@@ -127,12 +158,41 @@ impl Execution {
                 Some(RpcError::new(ErrorCode::TIMEOUT, text))
             }
         };
-        report(&self.request, &command.name, error).map(|()| true)
+        let elapsed_us = cases.as_ref().map(|printed| printed.now_us);
+        let cases = cases.take().map(|printed| match &self.results {
+            Some(results) => results.read(printed.now_us),
+            None => Ok(printed.finish()),
+        });
+        // A runner's status need not reflect its results.
+        let problem = cases.as_ref().and_then(|cases| match cases {
+            Ok(cases) => cases
+                .iter()
+                .find_map(|it| Some(format!("{} failed: {}", it.name, it.failure.as_ref()?))),
+            Err(problem) => Some(problem.clone()),
+        });
+        if let (None, Some(problem)) = (&error, problem) {
+            error = Some(RpcError::new(
+                ErrorCode::ABORT,
+                format!("exited with status 0, but {problem}"),
+            ));
+        }
+        report(
+            &self.request,
+            &command.name,
+            error,
+            cases.map(Result::unwrap_or_default).zip(elapsed_us),
+        )
+        .map(|()| true)
     }
 }
 
 /// Announces the end of a task, and replies if its request expects that.
-fn report(request: &Value, task: &str, error: Option<RpcError>) -> io::Result<()> {
+fn report(
+    request: &Value,
+    task: &str,
+    error: Option<RpcError>,
+    cases: Option<(Vec<CaseReport>, u64)>,
+) -> io::Result<()> {
     announce(if error.is_none() {
         Announcement::Succeeded(task)
     } else {
@@ -143,6 +203,9 @@ fn report(request: &Value, task: &str, error: Option<RpcError>) -> io::Result<()
         Some(error) => json!({ "type": "error", "code": error.code, "text": error.text }),
         None => json!({ "type": format!("{task}_ok") }),
     };
+    if let Some((cases, elapsed_us)) = cases {
+        (body["cases"], body["elapsed_us"]) = (json!(cases), elapsed_us.into());
+    }
     body["in_reply_to"] = id.clone();
     let reply = json!({ "src": request["dest"], "dest": request["src"], "body": body });
     io::stdout().write_all(format!("{reply}\n").as_bytes())

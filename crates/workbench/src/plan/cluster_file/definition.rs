@@ -9,7 +9,9 @@ use glomers_check::internal::CompactSort;
 use glomers_protocol::NodeId;
 use glomers_world::MachineModel;
 
+use super::accepted::Accepted;
 use super::template::Template;
+use crate::plan::cases::{CaseResult, Fate};
 use crate::plan::document::Mistake;
 
 /// How long a server may take to become ready, unless its file says otherwise.
@@ -59,6 +61,8 @@ pub(crate) struct Role {
 pub(crate) const SETUP: &str = "setup";
 /// The task that runs under faults.
 pub(crate) const RUN: &str = "run";
+/// The task that runs one of its cases instead.
+pub const CASE: &str = "case";
 /// The task that runs after the faults have healed.
 pub(crate) const CHECK: &str = "check";
 
@@ -90,12 +94,25 @@ pub(crate) struct TestOptions {
     pub(crate) has_check: bool,
     /// Whether `run` may fail under faults.
     pub(crate) allows_failure: bool,
-    /// Parts of the messages with which it may fail although its requests were answered.
-    pub(crate) allowed_messages: Vec<String>,
+    /// The texts of `allow-failure`, which don't apply to the check.
+    pub(crate) allowed: Vec<Accepted>,
+    pub(crate) accepted: Vec<Accepted>,
+    /// The key `results`.
+    pub(crate) results: Option<String>,
+    /// Whether it has the task [`CASE`].
+    pub(crate) selects_cases: bool,
     /// Whether `run` is executed only once in a run.
     pub(crate) runs_once: bool,
     /// The hosts that `localhost` prefers, if several listen on a port.
     pub(crate) localhost: Vec<NodeId>,
+}
+
+impl TestOptions {
+    /// Whether the user has accepted a failure that would otherwise have this fate.
+    pub(crate) fn accepts(&self, result: &CaseResult, fate: Fate) -> bool {
+        let allowed = self.allowed.iter().filter(|_| result.case != CaseResult::CHECK);
+        allowed.chain(&self.accepted).any(|entry| entry.covers(result, fate))
+    }
 }
 
 /// A program other than a server.

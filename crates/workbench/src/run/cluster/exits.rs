@@ -10,6 +10,7 @@ use super::Cluster;
 use super::host::{Host, State};
 use crate::plan::Kind;
 use crate::run::account::Restart;
+use crate::run::servers::command::TERMINATE;
 use crate::run::servers::exit::Exit;
 
 /// A server that fails this many starts in a row, with no fault to explain it, stays down.
@@ -37,6 +38,10 @@ impl Cluster {
         if host.process == Some(exit.host) {
             host.state = State::Down;
         }
+        if host.terminated == Some(exit.host) {
+            self.restart(world, index);
+            return None;
+        }
         // Exiting is a correct response to a failed sync or write, and so is an abort.
         if host.disk_state.has_failed_call && exit.status.signal().is_none_or(|it| it == SIGABRT) {
             world.add_note(exit.host, NoteKind::ExitAfterFailedSync);
@@ -62,6 +67,24 @@ impl Cluster {
         host.state = State::RestartAt(exit.time + delay);
         self.restarts.push(restart);
         None
+    }
+
+    /// Sends SIGTERM to the servers of a host. Returns false if it is down.
+    pub(crate) fn terminate(&mut self, world: &mut World, node: usize) -> bool {
+        let Some(host) = self.running_host(world, node) else { return false };
+        self.servers().start_task(world, host, TERMINATE);
+        self.hosts[node].terminated = Some(host);
+        true
+    }
+
+    /// Kills and restarts a host that has not exited after SIGTERM. Returns whether it had to.
+    pub(crate) fn end_grace_period(&mut self, world: &mut World, node: usize) -> bool {
+        let is_overdue = self.hosts[node].terminated.is_some_and(|host| world.is_alive(host));
+        if is_overdue {
+            self.kill(world, node);
+            self.restart(world, node);
+        }
+        is_overdue
     }
 
     /// When the next restart is due.

@@ -65,6 +65,8 @@ pub(super) struct Host {
     /// How many times it was started, and when last.
     pub(super) starts: u64,
     pub(super) started_at: Time,
+    /// The process that a deploy has asked to exit.
+    pub(super) terminated: Option<HostIndex>,
     /// How many starts in a row have failed at once.
     pub(super) failed_starts: u32,
     /// The client that sent init to its process. It is kept so that a second answer is noticed.
@@ -105,6 +107,7 @@ impl Host {
             process: None,
             starts: 0,
             started_at: Time::ZERO,
+            terminated: None,
             failed_starts: 0,
             initiator: None,
             disk: 0,

@@ -29,7 +29,12 @@ impl Body for Setup {
 impl Cluster {
     /// Sets up simulated TCP and real servers, if the plan has them. Call it before the first
     /// launch.
-    pub(crate) fn configure(&mut self, plan: &Plan, world: &mut World) -> Result<(), SpawnError> {
+    pub(crate) fn configure(
+        &mut self,
+        plan: &Plan,
+        has_deploys: bool,
+        world: &mut World,
+    ) -> Result<(), SpawnError> {
         let Some(file) = &plan.cluster else {
             if plan.has_tcp() {
                 world.enable_tcp(TcpOptions::new(plan.nodes.clone()));
@@ -40,7 +45,8 @@ impl Cluster {
             let source = io::Error::other("only the `glomers` program can run a cluster file");
             return Err(SpawnError::System { node: plan.nodes[0].clone(), source });
         }
-        let servers = Servers::new(file, &plan.nodes, world)?;
+        let mut servers = Servers::new(file, &plan.nodes, world)?;
+        servers.has_deploys = has_deploys;
         let mut options = TcpOptions::new(servers.hosts.clone());
         options.exempts_clients = plan.drivers().is_empty();
         if let Some(preferred) = servers.localhost().filter(|_| plan.revision >= 5) {

@@ -64,6 +64,7 @@ pub fn describe(operation: &Operation) -> Option<String> {
         "stop-clock" => "the clocks are correct again",
         "stop-sync-stall" | "stop-sync-failure" => "syncs work again",
         "stop-write-failure" => "writes work again",
+        "stop-deploy" => "the grace period ends",
         "stop-reset" => "new connections are possible",
         _ => return None,
     };

@@ -12,6 +12,11 @@ use glomers_world::{
     Slowness,
 };
 
+use super::connection::ConnectionFault;
+use super::host_actions::{
+    NO_EFFECT, break_disk, each_node, end_grace_period, kill, membership, pause, repair_disks,
+    resume, skew, start, terminate,
+};
 use super::links::BadLinks;
 use super::rules::{Label, NthMessage, Observed, OneMessage};
 use super::{FaultContext, Step, command_entry};
@@ -19,9 +24,6 @@ use crate::plan::span::Span;
 use crate::run::account::Effect;
 use crate::run::cluster::DiskFault;
 use crate::text::{count, listed};
-
-/// The history's result for a fault that affected no sync or connection.
-pub(crate) const NO_EFFECT: &str = "no-effect";
 
 /// A fault with its targets and parameters. Equal faults have the same effect.
 #[derive(Debug, Clone, PartialEq)]
@@ -50,6 +52,10 @@ pub(crate) enum Fault {
     Disk(DiskFault, Vec<NodeId>),
     /// The TCP connections of these nodes are reset: those with `peers`, or else all.
     Reset { nodes: Vec<NodeId>, peers: Option<Vec<NodeId>> },
+    /// One TCP connection is reset or held.
+    Connection(ConnectionFault),
+    /// The servers of these nodes get SIGTERM, and restart when they exit or the fault ends.
+    Deploy(Vec<NodeId>),
     /// These nodes are dead.
     Kill(Vec<NodeId>),
     /// These nodes are paused.
@@ -82,6 +88,8 @@ impl Fault {
             Self::Disk(DiskFault::Failure, _) => "sync-failure",
             Self::Disk(DiskFault::Write(_), _) => "write-failure",
             Self::Reset { .. } => "reset",
+            Self::Connection(fault) => fault.name(),
+            Self::Deploy(_) => "deploy",
             Self::Kill(_) => "kill",
             Self::Pause(_) => "pause",
             Self::Stall { .. } => "stall",
@@ -92,7 +100,7 @@ impl Fault {
 
     /// Whether the fault lasts until it is healed. Otherwise it ends by itself.
     pub(super) fn has_duration(&self) -> bool {
-        !matches!(self, Self::Join(_) | Self::Leave(_) | Self::Reset { .. } | Self::Run { .. })
+        !matches!(self, Self::Join(_) | Self::Leave(_) | Self::Run { .. }) && self.name() != "reset"
     }
 
     /// Whether it is an operator command, which can't be healed.
@@ -117,6 +125,7 @@ impl Fault {
             Self::Slow { nodes, .. }
             | Self::Skew { nodes, .. }
             | Self::Disk(_, nodes)
+            | Self::Deploy(nodes)
             | Self::Kill(nodes)
             | Self::Pause(nodes) => has_others(nodes),
             Self::Reset { nodes, peers } => {
@@ -127,7 +136,10 @@ impl Fault {
             | Self::Leave(only)
             | Self::Stall { node: only, .. }
             | Self::Run { node: only, .. } => only != node,
-            Self::Lose { .. } | Self::Duplicate { .. } | Self::Reorder { .. } => true,
+            Self::Lose { .. }
+            | Self::Duplicate { .. }
+            | Self::Reorder { .. }
+            | Self::Connection(_) => true,
         }
     }
 
@@ -140,6 +152,7 @@ impl Fault {
     ) -> (Injection, Step) {
         let has_hit = Rc::new(Cell::new(false));
         let disk_hits = self.disk_hits(context);
+        let mut installed = None;
         let (rule, result): (Option<Box<dyn Rule>>, Value) = match &self {
             Self::Cut(links) => {
                 let rule = Partition::directed(links.pairs());
@@ -211,6 +224,17 @@ impl Fault {
                     named.map(|node| (Value::from(node.as_str()), Value::keyword("reset")));
                 (Some(Box::new(label)), Value::Map(result.collect()))
             }
+            Self::Connection(fault) => {
+                let (rule, result) = fault.begin(context.world).unzip();
+                has_hit.set(rule.is_some());
+                installed = rule;
+                (None, result.unwrap_or_else(|| Value::keyword(NO_EFFECT)))
+            }
+            Self::Deploy(nodes) => {
+                let label = Label(format!("a deploy sends SIGTERM to {}", listed(nodes)));
+                let result = each_node(context, nodes, |it, node| terminate(it, node, &has_hit));
+                (Some(Box::new(label)), result)
+            }
             Self::Kill(nodes) => {
                 (None, each_node(context, nodes, |it, node| kill(it, node, &has_hit)))
             }
@@ -229,7 +253,9 @@ impl Fault {
         let rule = rule.map(|rule| {
             context.world.install_rule(Observed { rule, has_hit: Rc::clone(&has_hit) })
         });
+        let rule = rule.or(installed);
         let without_hit = match &self {
+            Self::Connection(_) => Some(Effect::NoConnection),
             Self::Cut(links)
             | Self::Flaky { links, .. }
             | Self::Delay { links, .. }
@@ -248,7 +274,7 @@ impl Fault {
             Self::Join(node) | Self::Leave(node) => {
                 context.cluster.is_changing(node).then_some(Effect::Hit)
             }
-            Self::Kill(_) | Self::Stall { .. } | Self::Run { .. } => None,
+            Self::Kill(_) | Self::Deploy(_) | Self::Stall { .. } | Self::Run { .. } => None,
         };
         let without_hit = without_hit.unwrap_or(Effect::NoTarget);
         let f = match self {
@@ -363,7 +389,10 @@ impl Injection {
                         skew(context, nodes, -offset_ns, "restored")
                     }
                     Fault::Disk(fault, nodes) => repair_disks(context, *fault, nodes, &free),
-                    Fault::Reset { .. } | Fault::Run { .. } if !self.has_hit.get() => {
+                    Fault::Deploy(nodes) => each_node(context, nodes, end_grace_period),
+                    Fault::Connection(_) | Fault::Reset { .. } | Fault::Run { .. }
+                        if !self.has_hit.get() =>
+                    {
                         Value::keyword(NO_EFFECT)
                     }
                     Fault::Run { command, node } => command_entry::of_end(command, node, context),
@@ -379,97 +408,4 @@ impl Injection {
 fn of_whole_network(rule: impl Rule + 'static) -> (Option<Box<dyn Rule>>, Value) {
     let description = rule.description();
     (Some(Box::new(rule)), Value::string(description))
-}
-
-/// Applies `act` to each node. Returns the results by node, for the history.
-fn each_node(
-    context: &mut FaultContext<'_>,
-    nodes: &[NodeId],
-    act: impl Fn(&mut FaultContext<'_>, usize) -> &'static str,
-) -> Value {
-    let entry = |node: &NodeId| {
-        let index = context.cluster.index_of(node)?;
-        Some((Value::from(node.as_str()), Value::keyword(act(context, index))))
-    };
-    Value::Map(nodes.iter().filter_map(entry).collect())
-}
-
-/// A node's membership status as a value for the history.
-fn membership(node: &NodeId, word: &'static str) -> Value {
-    Value::Map([(Value::from(node.as_str()), Value::keyword(word))].into_iter().collect())
-}
-
-fn kill(context: &mut FaultContext<'_>, index: usize, has_hit: &Cell<bool>) -> &'static str {
-    if !context.cluster.kill(context.world, index) {
-        return "not-running";
-    }
-    has_hit.set(true);
-    "killed"
-}
-
-fn start(context: &mut FaultContext<'_>, index: usize) -> &'static str {
-    if context.cluster.is_running(context.world, index) {
-        return "already-running";
-    }
-    context.cluster.restart(context.world, index);
-    "started"
-}
-
-fn pause(context: &mut FaultContext<'_>, index: usize) -> &'static str {
-    if !context.cluster.is_running(context.world, index) {
-        "not-running"
-    } else if !context.cluster.is_ready(context.world, index) {
-        // A node paused now could not answer init in time, and would be blamed for that.
-        "starting"
-    } else {
-        context.cluster.pause(context.world, index);
-        "paused"
-    }
-}
-
-fn resume(context: &mut FaultContext<'_>, index: usize) -> &'static str {
-    if !context.cluster.is_paused(context.world, index) {
-        return "not-paused";
-    }
-    context.cluster.resume(context.world, index);
-    "resumed"
-}
-
-fn skew(context: &mut FaultContext<'_>, nodes: &[NodeId], by_ns: i64, word: &'static str) -> Value {
-    each_node(context, nodes, |context, index| {
-        context.cluster.shift_clock(context.world, index, by_ns);
-        word
-    })
-}
-
-fn break_disk(context: &mut FaultContext<'_>, index: usize, fault: DiskFault) -> &'static str {
-    if !context.cluster.is_running(context.world, index) {
-        "not-running"
-    } else if !context.cluster.is_ready(context.world, index) {
-        // The node might then fail to answer init, and would be blamed for that.
-        "starting"
-    } else {
-        context.cluster.break_disk(context.world, index, fault);
-        if fault == DiskFault::Stall { "stalled" } else { "failing" }
-    }
-}
-
-/// Ends a fault on the disks of those `nodes` that are also in `free`.
-fn repair_disks(
-    context: &mut FaultContext<'_>,
-    fault: DiskFault,
-    nodes: &[NodeId],
-    free: &[NodeId],
-) -> Value {
-    let FaultContext { world, cluster } = context;
-    let mut is_idle = true;
-    for node in nodes {
-        let Some(index) = cluster.index_of(node) else { continue };
-        // It is not known for a node that has ended since.
-        is_idle &= cluster.has_hit_call(world, index, fault) == Some(false);
-        if free.contains(node) {
-            cluster.repair_disk(world, index, fault);
-        }
-    }
-    Value::keyword(if is_idle { NO_EFFECT } else { "disks-healed" })
 }

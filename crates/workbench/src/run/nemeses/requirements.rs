@@ -40,6 +40,13 @@ pub(crate) fn check(plan: &CheckedPlan, nodes: NodeKind) -> Result<(), PlanError
             value: "used without one".to_owned(),
         });
     }
+    if has_fault("deploy") && plan.cluster.is_none() {
+        return Err(PlanError::OutOfRange {
+            what: "the fault `deploy`",
+            expected: "needs a cluster file",
+            value: "used without one".to_owned(),
+        });
+    }
     let uses = [
         ("the fault `clock` (`skew`)", has_fault(clock::DEFINITION.name), Some(InProcess)),
         ("the fault `stall`", has_fault(super::STALL), None),

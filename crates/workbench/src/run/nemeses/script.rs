@@ -57,9 +57,8 @@ Start
   when api requests "insert into" from db
   when db answers "insert into" from api
                               the same for a request over TCP or UDP, or for
-                              its reply, while that is in flight. Give up to
-                              four of its first words, as a sweep prints them:
-                              without punctuation and words that have digits.
+                              its reply, while that is in flight. Name it as a
+                              sweep does, such as "PUT /users/*".
 Duration
   for TIME                    without this, the fault lasts until `heal` or the
                               time limit
@@ -97,6 +96,13 @@ Faults
                               fault fails with ENOSPC
   reset n1                    reset the TCP connections of these nodes
   reset n1 from n2            reset only those between the two groups
+  reset this connection       reset only that of `requests` or `answers`. A
+                              run records it by number: `reset connection 7`.
+  hold replies on this connection
+                              keep its replies (or `requests`) until the fault
+                              ends, or the client gives up waiting
+  deploy api                  send SIGTERM to these servers, and restart them
+                              when they exit; kill them when the fault ends
   run compact on db-1         run the command `operator.compact` of the cluster
                               file; the fault ends when the command does
   n4 joins                    add a new node to the cluster
@@ -308,6 +314,8 @@ impl fmt::Display for Fault {
             Self::Reset { nodes, peers: Some(peers) } => {
                 write!(formatter, "reset {} from {}", list(nodes), list(peers))
             }
+            Self::Connection(fault) => fault.fmt(formatter),
+            Self::Deploy(nodes) => write!(formatter, "deploy {}", list(nodes)),
             Self::Kill(nodes) => write!(formatter, "kill {}", list(nodes)),
             Self::Pause(nodes) => write!(formatter, "pause {}", list(nodes)),
             Self::Stall { node, site: Site { point, hit, stores } } => {

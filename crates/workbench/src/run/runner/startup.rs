@@ -10,14 +10,14 @@ use glomers_world::internal::surroundings;
 use super::{Runner, Stop};
 use crate::plan::Kind;
 use crate::run::cluster::INIT_TIMEOUT;
-use crate::run::contact::Contact;
 use crate::run::ending::Ending;
 use crate::run::event::Event;
-use crate::run::nemeses::{Nemesis, stalling};
+use crate::run::nemeses::{Fault, Nemesis, stalling};
 use crate::run::preparation::why_not_ready;
 use crate::run::requests::RequestLog;
 use crate::run::servers::exit::Exit;
 use crate::run::servers::{Progress, Readiness};
+use crate::run::test_host::TestHost;
 
 impl Runner<'_> {
     /// Starts every node, and waits until each has answered init.
@@ -31,7 +31,9 @@ impl Runner<'_> {
         if let Some(date) = self.plan.date {
             self.world.set_date(date.unix_time());
         }
-        self.cluster.configure(&self.plan, &mut self.world)?;
+        let has_deploys =
+            self.plan.faults().iter().any(|it| matches!(it.fault, Some(Fault::Deploy(_))));
+        self.cluster.configure(&self.plan, has_deploys, &mut self.world)?;
         match self.plan.cluster {
             Some(_) => self.start_servers()?,
             None => self.launch(0..self.plan.nodes.len())?,
@@ -59,8 +61,8 @@ impl Runner<'_> {
             .fresh_chance
             .map(|chance| (self.origin + chance.after + just_after, chance.seed));
         self.observer.event(&Event::Ready { after: self.origin });
-        self.contact = Contact::watch(&self.plan, &mut self.world);
-        self.requests = self.contact.is_some().then(|| RequestLog::start(&mut self.world));
+        self.test = TestHost::watch(&self.plan, &mut self.world);
+        self.requests = self.test.is_some().then(|| RequestLog::start(&mut self.world));
         self.log_syncs();
         self.clients.open(&mut self.cluster, &mut self.world);
         self.nemesis = Nemesis::new(&self.plan, &mut self.world, self.cluster.node_kind());

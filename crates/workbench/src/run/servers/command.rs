@@ -12,13 +12,16 @@ use serde::{Deserialize, Serialize};
 
 use crate::plan::ClusterFile;
 use crate::plan::cluster_file::definition::{
-    Command, Definition, Environment, RUN, Role, Server, Task,
+    CASE, Command, Definition, Environment, RUN, Role, Server, Task,
 };
 use crate::plan::cluster_file::template::Scope;
 use crate::plan::document::Mistake;
 
 /// The commands of a shell that often precede a program, and are not programs themselves.
 const SHELL_BUILTINS: [&str; 8] = [".", "cd", "exec", "export", "set", "source", "ulimit", "umask"];
+
+/// The type of the message at which a launcher sends SIGTERM to its servers.
+pub const TERMINATE: &str = "terminate";
 
 /// How the launcher starts one server or task.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,6 +45,9 @@ pub struct ServerCommand {
     /// `Some` for a task, which runs on request instead of at the start: how long it may take.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Duration>,
+    /// Whether the run may ask the launcher to terminate it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_deployed: bool,
 }
 
 /// The commands of a host's servers and tasks.
@@ -64,7 +70,7 @@ pub(super) fn of_host(
         .collect()
 }
 
-/// The command of a task or a client. The file's arguments go to the one named [`RUN`].
+/// The command of a task or a client. The file's arguments go to [`RUN`] and [`CASE`].
 pub(super) fn of_task(
     file: &ClusterFile,
     definition: &Definition,
@@ -73,7 +79,7 @@ pub(super) fn of_task(
     scope: Scope<'_>,
 ) -> Result<ServerCommand, Mistake> {
     let mut command = resolve(file, definition, &task.run, &task.environment, scope)?;
-    if name == RUN {
+    if name == RUN || name == CASE {
         command.arguments.extend_from_slice(&file.arguments);
     }
     let Task { is_unprivileged, timeout, .. } = *task;
@@ -142,6 +148,7 @@ fn resolve(
         probe: None,
         directory: directory.transpose()?,
         timeout: None,
+        is_deployed: false,
     })
 }
 

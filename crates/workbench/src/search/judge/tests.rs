@@ -1,12 +1,12 @@
 use glomers_node::Random;
 
-use super::Change::{Aim, AllowGivingUp, BlameService, Serialize, SpareTest};
-use super::Control::{LongerOutage, LongerWait, Restart, WithPower, WithoutFaults};
+use super::Change::{Aim, Serialize};
+use super::Control::{LongerWait, Ruled, WithPower, WithoutFaults};
 use super::Ruling::{Again, Stands, Waited};
 use super::*;
 
 const OPEN: Suspects<'_> =
-    Suspects { wait: true, overlap: true, power: true, aim: true, outage: true, changes: &[] };
+    Suspects { wait: true, overlap: true, power: true, aim: true, changes: &[] };
 const VALID: Evidence = Evidence {
     validity: Validity::Valid,
     has_faults: true,
@@ -14,19 +14,18 @@ const VALID: Evidence = Evidence {
     has_missed_trigger: false,
     lack: None,
     fails_in_overlap: false,
-    fails_after_outage: false,
-    fails_in_outage: false,
-    may_have_leftovers: false,
+    has_recovered: true,
+    has_open_cases: false,
 };
-const UNKNOWN: Evidence = Evidence { validity: Validity::Unknown, ..VALID };
-const WRONG: Evidence = Evidence { validity: Validity::Invalid, ..VALID };
+const UNKNOWN: Evidence = Evidence { validity: Validity::Unknown, has_recovered: false, ..VALID };
+const WRONG: Evidence = Evidence { validity: Validity::Invalid, ..UNKNOWN };
 const MISSING: Evidence = Evidence { lack: Some(Lack::Results), ..WRONG };
 const SILENT: Evidence = Evidence { lack: Some(Lack::Answers), ..WRONG };
 const CLASH: Evidence = Evidence { fails_in_overlap: true, ..WRONG };
 const CALM_CLASH: Evidence = Evidence { has_faults: false, ..CLASH };
 const SLOW_CLASH: Evidence = Evidence { fails_in_overlap: true, ..MISSING };
-const OUTLASTED: Evidence = Evidence { fails_after_outage: true, ..WRONG };
-const STUCK: Evidence = Evidence { may_have_leftovers: true, ..UNKNOWN };
+const UNDECIDED: Evidence =
+    Evidence { has_open_cases: true, has_recovered: true, has_kills: true, ..UNKNOWN };
 
 /// Asserts that the judge asks for exactly these controls, in this order, and then rules so.
 #[track_caller]
@@ -55,11 +54,8 @@ fn a_control_excuses_a_failure_only_by_demonstrating_the_excuse() {
     check(CLASH, &[(WithoutFaults, UNKNOWN)], Stands);
     check(SLOW_CLASH, &[(WithoutFaults, VALID), (LongerWait, VALID)], Waited);
 
-    let gave_up = Evidence { fails_in_outage: true, ..VALID };
-    check(OUTLASTED, &[(LongerOutage, gave_up)], Again(AllowGivingUp));
-    check(OUTLASTED, &[(LongerOutage, OUTLASTED)], Stands);
-    check(STUCK, &[(Restart, VALID)], Again(BlameService));
-    check(SILENT, &[(LongerWait, STUCK), (Restart, STUCK)], Again(SpareTest));
+    check(UNDECIDED, &[(Ruled, VALID)], Stands);
+    check(MISSING, &[(LongerWait, UNDECIDED), (Ruled, WRONG)], Waited);
 
     check(Evidence { has_kills: true, ..WRONG }, &[(WithPower, VALID)], Stands);
     check(Evidence { has_missed_trigger: true, ..VALID }, &[], Again(Aim));
@@ -77,15 +73,14 @@ fn any_evidence(random: &mut Random) -> Evidence {
         has_kills: flag(),
         has_missed_trigger: flag(),
         fails_in_overlap: flag(),
-        fails_after_outage: flag(),
-        fails_in_outage: flag(),
-        may_have_leftovers: validity == Validity::Unknown && flag(),
+        has_recovered: flag(),
+        has_open_cases: flag(),
     }
 }
 
 #[test]
 fn no_passing_control_excuses_a_violation_or_overrules_the_options() {
-    const CONTROLS: [Control; 5] = [WithoutFaults, LongerOutage, LongerWait, Restart, WithPower];
+    const CONTROLS: [Control; 4] = [WithoutFaults, LongerWait, Ruled, WithPower];
     let mut random = Random::derive(1, "judge");
     for _ in 0..10_000 {
         let first = any_evidence(&mut random);

@@ -1,6 +1,7 @@
 //! Deals the seeds of a sweep to the strategies that apply. A seed's plan depends only on its
 //! number, the options and the probe, so shards agree.
 
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
@@ -75,8 +76,7 @@ impl Campaign {
     pub fn seed(&self, seed: u64) -> Result<Seed, PlanError> {
         let (setup, (member, draft)) = (&self.setup, self.draft(seed));
         let (plan, variation) = self.expand(seed, &draft);
-        let mut service =
-            setup.survey().ok().map(|it| ServiceResult::new(self.size(), it.no_overlap.clone()));
+        let mut service = setup.survey().ok().map(|it| ServiceResult::new(self.size(), it));
         let mut planned = None;
         if let (Draft::Planned(index, trial), Some(service)) = (draft, &mut service) {
             let earlier: usize = self.members[..member].iter().map(|it| it.trials.len()).sum();
@@ -140,7 +140,9 @@ impl Campaign {
 
     fn size(&self) -> PlanSize {
         PlanSize {
-            points: self.setup.survey().map_or(0, |survey| survey.points.len()),
+            points: self.setup.survey().map_or(0, |survey| {
+                BTreeSet::from_iter(survey.points.iter().map(ToString::to_string)).len()
+            }),
             trials: self.members.iter().map(|it| it.trials.len()).sum(),
             seeds: self.seeds_needed(),
         }
@@ -155,7 +157,8 @@ impl Campaign {
     pub fn roster(&self) -> Roster {
         let entry = |it: &Strategy| (it.name.to_owned(), takes_part(it, &self.setup).err());
         let strategies = STRATEGIES.iter().map(entry).collect();
-        Roster { strategies, state_file: self.subject().state_file.clone() }
+        let cases = self.setup.survey().map(|survey| survey.cases.clone()).unwrap_or_default();
+        Roster { strategies, cases, state_file: self.subject().state_file.clone() }
     }
 
     /// The tables of the planned runs, without results.
@@ -177,10 +180,13 @@ fn takes_part(strategy: &Strategy, setup: &Setup) -> Result<(), Reason> {
 /// One period of a weighted round robin. In a round, each member gets one of the first seeds, and
 /// its other turns are spread evenly. A member that has run all its trials waits for the others.
 fn deal(members: &mut [Member]) -> Vec<(usize, usize)> {
+    /// A long plan gets a larger share, so that it does not take more rounds than this.
+    const MAX_ROUNDS: usize = 3;
     const ROUND_LENGTH: usize = 1 << 16;
     let mut round = Vec::new();
-    for (index, Member { strategy: Strategy { weight, .. }, .. }) in members.iter().enumerate() {
-        round.extend((0..*weight).map(|turn| (turn * ROUND_LENGTH / weight, index)));
+    for (index, Member { strategy, trials, .. }) in members.iter().enumerate() {
+        let weight = strategy.weight.max(trials.len().div_ceil(MAX_ROUNDS));
+        round.extend((0..weight).map(|turn| (turn * ROUND_LENGTH / weight, index)));
     }
     round.compact_sort_by_key(|slot| *slot);
     let mut period = Vec::new();

@@ -9,6 +9,7 @@ use glomers_protocol::text::{count, escape};
 use serde::{Deserialize, Serialize};
 
 use crate::plan::Plan;
+use crate::plan::service::Survey;
 use crate::search::points::role;
 use crate::search::trial::{Action, DOWNTIME, Outage, Trial};
 
@@ -24,6 +25,8 @@ pub struct ServiceResult {
     pub(super) has_overlap: bool,
     /// Why its executions could not overlap.
     pub(super) no_overlap: Option<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    caps: Vec<String>,
     /// In the results of earlier versions, what its failure needs or why its fault was not tried.
     pub(super) note: Option<String>,
 }
@@ -47,8 +50,13 @@ pub(super) struct TrialResult {
 }
 
 impl ServiceResult {
-    pub(super) fn new(size: PlanSize, no_overlap: Option<String>) -> Self {
-        Self { size, no_overlap, ..Self::default() }
+    pub(super) fn new(size: PlanSize, survey: &Survey) -> Self {
+        Self {
+            size,
+            no_overlap: survey.no_overlap.clone(),
+            caps: survey.caps.clone(),
+            ..Self::default()
+        }
     }
 }
 
@@ -78,13 +86,15 @@ pub struct PlanCoverage<'a> {
     random_seeds: u64,
     overlapping_seeds: u64,
     no_overlap: Option<&'a str>,
+    caps: &'a [String],
 }
 
 impl<'a> PlanCoverage<'a> {
     /// `None` if there are no results.
     pub(super) fn of(results: impl Iterator<Item = &'a ServiceResult>) -> Option<Self> {
         let mut results = results.peekable();
-        let mut all = Self { size: results.peek()?.size, ..Self::default() };
+        let ServiceResult { size, caps, .. } = results.peek()?;
+        let mut all = Self { size: *size, caps, ..Self::default() };
         for result in results {
             all.overlapping_seeds += u64::from(result.has_overlap);
             all.no_overlap = all.no_overlap.or(result.no_overlap.as_deref());
@@ -128,6 +138,7 @@ impl<'a> PlanCoverage<'a> {
             ("longest-outage-seconds", Value::Map(outages.collect())),
             ("overlapping-seeds", self.overlapping_seeds.into()),
             ("no-overlap", self.no_overlap.map_or(Value::Nil, Value::from)),
+            ("caps", Value::Vector(self.caps.iter().map(Value::string).collect())),
             ("not-reached", Value::Vector(self.not_reached.values().map(Value::string).collect())),
         ])
     }
@@ -162,6 +173,7 @@ impl fmt::Display for PlanCoverage<'_> {
         if self.not_reached.len() > MAX_LISTED {
             row("not reached", &format!("{} more", self.not_reached.len() - MAX_LISTED))?;
         }
+        self.caps.iter().try_for_each(|cap| row("cap", cap))?;
         match self.left() {
             0 => Ok(()),
             left => row(

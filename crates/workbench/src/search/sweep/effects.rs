@@ -18,6 +18,9 @@ pub struct Roster {
     /// Each strategy, with the reason if it gets no seeds.
     pub(super) strategies: Vec<(String, Option<String>)>,
     pub(super) state_file: Option<String>,
+    /// The cases of a test program.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) cases: Vec<String>,
 }
 
 /// What the strategies of a sweep have done.

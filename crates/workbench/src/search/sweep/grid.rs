@@ -47,10 +47,14 @@ pub(super) fn of<'a>(trials: impl Iterator<Item = &'a Trial>) -> Vec<Grid> {
             (Action::Command { command, fault, .. }, _) => {
                 commands.set(command.name.clone(), format!("host {fault}"), cell);
             }
-            (_, Some(point)) => points.set(point.to_string(), action.to_string(), cell),
+            (_, Some(point)) => {
+                let case = point.context.case.iter().map(|case| format!("{case}: "));
+                points.set(case.chain([point.to_string()]).collect(), action.to_string(), cell);
+            }
             (_, None) => overlaps.set("the test".to_owned(), action.to_string(), cell),
         }
     }
+    points.rows.sort_by_key(|(name, _)| name.rsplit_once(": ").map(|it| it.0.to_owned()));
     outages.rows.sort_by(|one, other| one.0.cmp(&other.0));
     grids.into_iter().filter(|grid| !grid.rows.is_empty()).collect()
 }
@@ -81,6 +85,15 @@ impl Grid {
 }
 
 impl Cell {
+    /// Its state in the terms of test cases.
+    pub fn label(&self) -> &str {
+        match self.state.as_str() {
+            "valid" => "survived",
+            "excused" => "interrupted",
+            state => state,
+        }
+    }
+
     fn of(index: usize, results: &[SeedResult]) -> Self {
         let tried = results.iter().filter_map(|result| {
             let trial = result.service.as_ref()?.trial.as_ref().filter(|it| it.index == index)?;

@@ -9,8 +9,10 @@ use glomers_check::internal::CompactSort;
 use glomers_protocol::text::{escape, list};
 
 use super::behavior::Features;
+use super::cases::CaseTable;
 use super::coverage::PlanCoverage;
 use super::doubts::Doubt;
+use super::effects::Roster;
 use super::{Coverage, Goals, SeedResult, Verdict};
 use crate::run::account::CommandTally;
 use crate::search::controls::LONG_RECOVERY;
@@ -126,8 +128,8 @@ impl Report {
     /// The failures, the undecided seeds and the unmet goals, each followed by an empty line. Text
     /// from nodes is escaped.
     pub fn details(&self) -> String {
-        let mut text = String::new();
-        for (index, group) in self.groups.iter().enumerate() {
+        let mut text = CaseTable::new(&Roster::default(), &self.results).describe_rows();
+        for (index, group) in self.groups.iter().filter(|it| !self.has_rows(it)).enumerate() {
             text += &group.describe(&format!("failed with {}", group.failure.quoted()), index);
             text.extend(self.advice(group));
         }
@@ -153,7 +155,11 @@ impl Report {
             text.push('\n');
         }
         let (unsuccessful, commands) = describe_commands(&self.results).unzip();
-        text.extend(unsuccessful.into_iter().chain(self.allowed_failures()));
+        text.extend(
+            unsuccessful
+                .into_iter()
+                .chain(self.allowed_failures().filter(|_| validity == Validity::Valid)),
+        );
         let planned = self.plan_coverage();
         text.extend(planned.iter().filter(|_| !is_invalid).map(|coverage| format!("{coverage}\n")));
         let restriction = self.results.iter().find_map(|run| run.stall_restriction.as_ref());
@@ -174,11 +180,18 @@ impl Report {
         text
     }
 
+    /// Whether the rows of test cases describe all seeds of a group.
+    fn has_rows(&self, group: &Group) -> bool {
+        self.results.iter().all(|it| it.has_rows() || !group.seeds.contains(&it.seed))
+    }
+
     /// The groups of unknown seeds. They matter less than a failure, so they get no example then.
     fn undecided(&self) -> String {
         let detailed = if self.groups.is_empty() { MAX_DETAILED } else { 0 };
         let (mut text, mut others, mut hints) = (String::new(), Vec::new(), Vec::new());
-        for (index, (doubt, group)) in doubts(self).into_iter().enumerate() {
+        for (index, (doubt, group)) in
+            doubts(self).into_iter().filter(|it| !self.has_rows(&it.1)).enumerate()
+        {
             let outcome = match (doubt, group.seeds.len()) {
                 (Doubt::Excused(_) | Doubt::Late, _) => continue,
                 (Doubt::Unknown(_), _) if index >= detailed => {
@@ -213,12 +226,12 @@ impl Report {
     }
 
     fn allowed_failures(&self) -> Option<String> {
-        const MAX_LISTED: usize = 8;
+        const MAX_LISTED: usize = 5;
         let groups = Some(self.allowed_messages()).filter(|groups| !groups.is_empty())?;
         let mut text =
-            "Faults explain these failures of the test, so they don't count:\n".to_owned();
+            "These failures are interruptions or accepted, so they don't count:\n".to_owned();
         for (message, times) in groups.iter().take(MAX_LISTED) {
-            let _ = writeln!(text, "  {times} × {}", escape(message));
+            let _ = writeln!(text, "  {times} × {}", excerpt(message, 140));
         }
         if groups.len() > MAX_LISTED {
             let _ = writeln!(

@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use glomers_world::LatencyDistribution;
 
+use super::cases;
 use super::coverage::ServiceResult;
-use super::probe::survey::fails_beside_itself;
+use super::probe::survey::{fails_beside_itself, may_clash};
 use super::promise::is_consensus;
 use super::setup::Setup;
 use super::strategies::{OVERLAP, Strategy};
@@ -14,7 +15,7 @@ use super::turn::fault_name;
 use super::{Behavior, SeedResult, Verdict};
 use crate::executor::{ExecuteError, Executor, Job};
 use crate::plan::Plan;
-use crate::plan::service::TestRule;
+use crate::plan::cases::CaseResult;
 use crate::run::{CheckedPlan, PlanError};
 use crate::search::controls::{Choices, Settled};
 use crate::search::judge::{Change, Conditions, Ruling};
@@ -55,14 +56,28 @@ impl Seed {
     ) -> Result<(SeedResult, T), ExecuteError> {
         loop {
             let run_plan = |plan: &CheckedPlan| run(&Self { plan: plan.clone(), ..self.clone() });
-            let Settled { ruling, needs_power, run: (mut result, record), .. } =
+            let Settled { ruling, needs_power, rulings, run: (mut result, record), .. } =
                 self.choices().settle(&self.plan, run_plan, |(_, record)| conclusion(record))?;
+            if self.has_clashed(ruling, conclusion(&record)) {
+                if result.validity == Verdict::Valid {
+                    result.sentence = self
+                        .setup
+                        .survey()
+                        .ok()
+                        .and_then(|it| it.no_overlap.clone())
+                        .unwrap_or_default();
+                }
+                (result.validity, result.tested_too_little) = (Verdict::Unknown, false);
+                result.cases = vec![CaseResult::of_overlap()];
+                return Ok((result, record));
+            }
             if let Ruling::Again(change) = ruling
                 && self.amend(change, conclusion(&record))?
             {
                 executor.check()?;
                 continue;
             }
+            cases::apply(&mut result, &rulings, &self.plan, conclusion(&record));
             result.recovered_slowly = ruling == Ruling::Waited && result.validity == Verdict::Valid;
             if result.validity != Verdict::Valid {
                 result.hint = self.hint(needs_power).or(result.hint);
@@ -106,10 +121,19 @@ impl Seed {
         Ok((result, run))
     }
 
+    /// Whether the test has failed beside itself, here or in the probe, and that needs review.
+    fn has_clashed(&self, ruling: Ruling, run: &Conclusion) -> bool {
+        let is_known =
+            self.plan.concurrency > 1 && self.setup.survey().is_ok_and(|it| it.has_clash);
+        run.failure.is_none()
+            && (is_known
+                || ruling == Ruling::Again(Change::Serialize) && !may_clash(&self.plan, run))
+    }
+
     /// What the sweep has chosen itself, so that it may be to blame for a failure.
     fn choices(&self) -> Choices<'_> {
         let Setup { base, limits, .. } = &*self.setup;
-        let survey = self.setup.survey().ok().filter(|it| it.no_overlap.is_none());
+        let survey = self.setup.survey().ok().filter(|it| it.no_overlap.is_none() || it.has_clash);
         Choices {
             overlap: survey.filter(|_| limits.swarm.clients).map(|it| it.duration),
             // Consensus has to survive power failures, so its report needs no such control.
@@ -117,6 +141,7 @@ impl Seed {
                 && !is_consensus(base),
             trial: self.trial.as_ref(),
             changes: &self.changes,
+            applies_rulings: true,
             ..Choices::of(&self.plan)
         }
     }
@@ -130,18 +155,15 @@ impl Seed {
                 plan.concurrency = 1;
                 trial.iter_mut().for_each(|trial| trial.action = Action::Overlap(1));
             }
-            (Change::AllowGivingUp, _) => _ = plan.test_rules.insert(TestRule::GivesUp),
-            (Change::BlameService, _) => _ = plan.test_rules.insert(TestRule::Independent),
-            (Change::SpareTest, Some(trial)) => trial.point = None,
             (Change::Aim, Some(trial)) => {
                 if trial.retarget(&plan.hosts(), &run.facts.account.requests).is_none() {
                     return Ok(false);
                 }
             }
-            (Change::SpareTest | Change::Aim, None) => return Ok(false),
+            (Change::Aim, None) => return Ok(false),
         }
         if let Some(trial) = &self.trial {
-            plan = Plan { test_rules: plan.test_rules, ..self.setup.plan_of(trial, plan.seed) };
+            plan = self.setup.plan_of(trial, plan.seed);
             self.variation = trial.to_string();
         }
         self.plan = CheckedPlan::new(plan)?;

@@ -8,7 +8,7 @@ use super::limits::Limits;
 use super::probe::Subject;
 use super::probe::baseline::fit_to_test;
 use super::promise;
-use crate::plan::service::{Survey, TestRule};
+use crate::plan::service::{PointKind, Survey, TestRule};
 use crate::plan::{KillStorage, Plan, PlannedHost};
 use crate::run::nemeses::{ADVERSARY, KILL, OPERATOR, STALL};
 use crate::search::trial::{Action, Trial};
@@ -34,7 +34,7 @@ impl Setup {
         if let Some(length) = subject.test_length {
             fit_to_test(&mut base, length, &limits);
             base.test_rules.insert(TestRule::Lenient);
-            base.test_rules.extend(subject.is_fragile.then_some(TestRule::Fragile));
+            base.test_rules.extend(subject.test_rules.iter().cloned());
         }
         base.durable_roles.clone_from(&subject.durable_roles);
         base.load.has_probed_roles =
@@ -118,9 +118,26 @@ impl Setup {
             Action::Overlap(_) if limits.swarm.latency => {
                 plan.latency.distribution = LatencyDistribution::Uniform;
             }
+            Action::LoseReply | Action::LoseRequest | Action::LateReply
+                if self.is_of_library(trial) =>
+            {
+                plan.test_rules.insert(TestRule::NoRecovery);
+            }
             _ => {}
         }
         plan
+    }
+
+    /// Whether the point is in a suite whose servers call no others, so that the code which meets
+    /// the fault ends with the test's process.
+    fn is_of_library(&self, trial: &Trial) -> bool {
+        let (Some(point), Ok(survey)) = (&trial.point, self.survey()) else { return false };
+        point.context.case.is_some()
+            && point.after_kill_of.is_none()
+            && survey
+                .points
+                .iter()
+                .all(|it| it.kind == PointKind::Sync || !self.base.nodes.contains(&it.src))
     }
 }
 

@@ -7,6 +7,7 @@ use glomers_node::Random;
 use super::limits::Swarm;
 use super::setup::Setup;
 use super::{promise, swarm};
+use crate::plan::service::TestRule;
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, KillStorage, Plan};
 use crate::run::nemeses::{ADVERSARY, KILL, OPERATOR, STALL};
@@ -72,6 +73,8 @@ impl Turn<'_> {
     pub(super) fn begin(&self, faults: &[&str]) -> Plan {
         let nemesis = faults.iter().map(|&name| name.to_owned()).collect();
         let mut plan = Plan { seed: self.seed, nemesis, ..self.setup.base.clone() };
+        let singles = self.setup.survey().map_or(&[][..], |survey| &survey.singles);
+        plan.test_rules.extend(self.stream("case").choose(singles).cloned().map(TestRule::Only));
         self.shorten(&mut plan, Duration::from_secs(FIRST_LENGTH_S + self.seed / 2));
         plan
     }
@@ -150,7 +153,7 @@ impl Turn<'_> {
     pub(super) fn overlap(&self, plan: &mut Plan) {
         let Setup { limits, subject, .. } = self.setup;
         let can_overlap = self.setup.survey().is_ok_and(|survey| survey.no_overlap.is_none());
-        if can_overlap && !subject.is_fragile && limits.swarm.clients {
+        if can_overlap && !subject.test_rules.contains(&TestRule::Fragile) && limits.swarm.clients {
             plan.concurrency = 2;
             plan.rate_hz *= if limits.swarm.rate { 2.0 } else { 1.0 };
         }

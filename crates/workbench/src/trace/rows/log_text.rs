@@ -21,6 +21,11 @@ pub(crate) fn is_blank(text: &str) -> bool {
     split_name(&message(text).0).1.trim().is_empty()
 }
 
+/// Whether a line is neither blank, nor the indented continuation of an error or a stack trace.
+pub(crate) fn begins_message(text: &str) -> bool {
+    !is_blank(text) && !["\t", "\\t", "  "].iter().any(|it| split_name(text).1.starts_with(it))
+}
+
 /// Splits a line after the server's name in brackets, if it has one.
 fn split_name(text: &str) -> (&str, &str) {
     let is_name = |end: &usize| text.starts_with('[') && !text[..*end].contains([' ', ':']);

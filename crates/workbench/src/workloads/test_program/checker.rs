@@ -12,7 +12,9 @@ use glomers_check::{
     Verdict,
 };
 
-use super::blame::{self, Blame, Circumstances, Requests};
+use super::completion::{Requests, failures};
+use super::released::{self, Circumstances};
+use crate::plan::cases::{CaseResult, Fate, Ground};
 use crate::plan::cluster_file::definition::CHECK;
 use crate::plan::service::TestRule;
 use crate::similarity::pattern;
@@ -52,6 +54,8 @@ pub(super) struct Executions {
     fail_count: u64,
     /// The first failure of each kind that counts against the servers.
     violations: Vec<Failed>,
+    /// What control runs have shown about the first one.
+    proof: Option<Ground>,
     /// Why the failures of this run prove nothing.
     doubts: Vec<Finding>,
     allowed: Vec<Failed>,
@@ -61,7 +65,7 @@ pub(super) struct Executions {
     active_faults: i64,
     /// The index and the time of its last entry.
     last_fault: Option<(u64, u64)>,
-    /// Whether a check has passed in a sweep, which has seen the test pass without faults.
+    /// Whether it is a run of a sweep, which has seen the test pass without faults.
     is_checked: bool,
 }
 
@@ -102,6 +106,7 @@ impl Checker for Executions {
             .compact_sort_by_key(|failed| failed.kind == FindingKind::TestConnectionError);
         let (validity, findings) = if let Some(first) = self.violations.first() {
             let mut findings: Vec<_> = self.violations.iter().map(|it| it.finding("The")).collect();
+            findings.extend(self.proof.map(|it| Finding::remark(it.sentence().to_owned(), [])));
             if first.kind == FindingKind::TestConnectionError {
                 findings.push(hint(
                     "requests are expected to fail under faults. Retry them in the test, or set \
@@ -142,7 +147,9 @@ impl Checker for Executions {
 
 impl Executions {
     fn complete(&mut self, invocation: u64, completion: &Operation) {
-        self.is_checked |= completion.is_ok() && completion.get(TestRule::Lenient.key()).is_some();
+        let is_in_sweep = TestRule::Lenient.key().and_then(|key| completion.get(key)).is_some();
+        let cases = failures(completion);
+        self.is_checked |= is_in_sweep && (completion.is_ok() || cases.is_some());
         if completion.f != CHECK {
             self.ok_count += u64::from(completion.is_ok());
             self.fail_count += u64::from(!completion.is_ok());
@@ -154,6 +161,10 @@ impl Executions {
         if is_timeout(completion) {
             let sentence = "The host of the test did not report the end of an execution.";
             self.doubts.push(Finding::new(sentence, failed.operations));
+        } else if let Some(cases) = cases.filter(|_| self.is_disturbed || is_in_sweep) {
+            for case in cases {
+                self.add(failed.of_case(&case), case.ground);
+            }
         } else if !self.is_disturbed {
             let closed_port = completion.get(CLOSED_PORT).map(|port| {
                 format!(
@@ -186,39 +197,26 @@ impl Executions {
                     || self.last_fault.is_some_and(|(index, _)| index > invocation),
                 follows_failure: !self.allowed.is_empty() || !self.undecided.is_empty(),
             };
-            self.add(failed, blame::of(completion, circumstances));
+            self.add(failed, released::of(completion, circumstances));
         }
     }
 
-    fn add(&mut self, failed: Failed, blame: Blame) {
-        let (opening, advice) = match blame {
-            Blame::Fault => {
-                return self
-                    .allowed
-                    .extend((self.allowed.len() < MAX_ALLOWED_FAILURES).then_some(failed));
+    fn add(&mut self, failed: Failed, ground: Ground) {
+        match ground.fate() {
+            Fate::Wrong if self.violations.iter().all(|earlier| earlier.kind != failed.kind) => {
+                if self.violations.is_empty() && ground < Ground::AfterRecovery {
+                    self.proof = Some(ground);
+                }
+                self.violations.push(failed);
             }
-            Blame::Service => {
-                let is_new = self.violations.iter().all(|earlier| earlier.kind != failed.kind);
-                return self.violations.extend(is_new.then_some(failed));
+            Fate::Review if self.undecided.is_empty() => {
+                let reason = Finding::remark(ground.sentence().to_owned(), []);
+                self.undecided = vec![failed.finding("The"), reason];
             }
-            Blame::Unexplained => (
-                "Although its last request was answered, the",
-                "that may be a wrong answer. If it is an honest refusal, list a part of the \
-                 message in [test], as in `allow-failure = [\"try later\"]`.",
-            ),
-            Blame::MaybeFault => (
-                "Some time after a request that failed, the",
-                "the test does not retry, so the fault may explain that. Retry requests, or set \
-                 `allow-failure = true` in [test], and assert in `check` what must always hold.",
-            ),
-            Blame::MaybeLeftovers => (
-                "After an execution that a fault had ended, the",
-                "it may rely on that execution. If `check` must pass whichever requests failed, \
-                 set `allow-failure = true` in [test].",
-            ),
-        };
-        if self.undecided.is_empty() {
-            self.undecided = vec![failed.finding(opening), hint(advice)];
+            Fate::Accepted | Fate::Interrupted if self.allowed.len() < MAX_ALLOWED_FAILURES => {
+                self.allowed.push(failed)
+            }
+            _ => {}
         }
     }
 
@@ -256,6 +254,16 @@ impl Failed {
         Self { kind, outcome, operations: vec![invocation, completion.index] }
     }
 
+    fn of_case(&self, result: &CaseResult) -> Self {
+        let is_examined =
+            result.ground != Ground::MustPass && self.kind == FindingKind::TestConnectionError;
+        Self {
+            kind: if is_examined { FindingKind::TestFailed } else { self.kind },
+            outcome: if result.is_named() { result.outcome() } else { self.outcome.clone() },
+            operations: self.operations.clone(),
+        }
+    }
+
     fn message(&self) -> &str {
         self.outcome.lines().next().unwrap_or_default()
     }
@@ -275,6 +283,17 @@ pub(crate) fn outcome(completion: &Operation) -> &str {
         .as_ref()
         .and_then(|error| error.as_sequence()?.get(1)?.as_str())
         .unwrap_or("failed.")
+}
+
+/// An execution as one case.
+pub(crate) fn whole(completion: &Operation) -> CaseResult {
+    let message = outcome(completion).lines().next().filter(|_| !completion.is_ok());
+    CaseResult {
+        ground: if completion.is_ok() { Ground::Passed } else { Ground::Open },
+        case: if completion.f == CHECK { CaseResult::CHECK } else { CaseResult::WHOLE }.to_owned(),
+        message: message.unwrap_or_default().to_owned(),
+        is_final: completion.get("final?").is_some(),
+    }
 }
 
 /// One of each set of messages that differ only in their numbers, with their count. The most

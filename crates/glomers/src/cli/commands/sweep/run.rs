@@ -55,7 +55,10 @@ impl SweepArguments {
         // `merge` requires a result for each seed of the header.
         let seeds =
             self.seeds.start..if self.is_endless() { self.seeds.start } else { self.seeds.end };
-        let header = Header::new(identity, &test.campaign, &seeds, argv);
+        let mut header = Header::new(identity, &test.campaign, &seeds, argv);
+        let here = std::env::current_dir().unwrap_or_default();
+        let cluster = test.plan.cluster.as_ref().filter(|_| test.plan.has_test());
+        header.cluster = cluster.map(|it| it.path.strip_prefix(here).unwrap_or(&it.path).into());
         let (file, results) = SweepFile::open(path, header, program)?;
         Ok((Some(file), results))
     }
@@ -140,6 +143,11 @@ impl SweepArguments {
         }
         self.format.print_prose(&summary.details)?;
         summary.store_runs(examples.by_seed(), settings, self.format)?;
+        if let Some(file) = plan.cluster.as_ref().filter(|_| self.out.is_none())
+            && let Some(advice) = summary.offer_rows(file.path.clone(), &settings.store)
+        {
+            self.format.print_prose(&format!("{advice}\n\n"))?;
+        }
         // These sweeps have not stored all their failures.
         if self.out.is_some() || executor.check().is_err() {
             self.format.print_prose(&replay_commands(&report, &settings.argv))?;

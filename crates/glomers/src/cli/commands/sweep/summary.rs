@@ -2,14 +2,17 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use glomers_check::{Validity, Value};
-use glomers_workbench::internal::{Doubt, Effects, Grid, Roster, doubts};
+use glomers_workbench::internal::{
+    CaseRow, CaseTable, CaseTally, Doubt, Effects, Fate, Grid, Roster, doubts,
+};
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::exhaustive::Orders;
 use glomers_workbench::search::sweep::{Report, Verdict};
 
+use crate::cli::args::store::DEFAULT_STORE;
 use crate::cli::error::CliError;
 use crate::cli::settings::Settings;
 use crate::cli::terminal::bar::Bar;
@@ -22,6 +25,7 @@ use crate::platform::signals;
 use crate::report::junit::{self, Case};
 use crate::report::relations;
 use crate::store::related::{FailedSeed, Group, Sweep};
+use crate::store::rows::LatestRows;
 use crate::store::run_directory::files;
 use crate::store::summary::State;
 use crate::text::shell;
@@ -48,6 +52,9 @@ pub(crate) struct Summary<'a> {
     doubts: Vec<GroupSummary>,
     grids: Vec<Grid>,
     effects: Effects,
+    cases: CaseTable,
+    /// The runs that were stored for doubts and rows.
+    other_runs: Vec<PathBuf>,
     /// The store, if it gets the page even without a failed run.
     pub(crate) store: Option<PathBuf>,
 }
@@ -102,8 +109,12 @@ impl<'a> Summary<'a> {
         if !details.is_empty() && !details.ends_with("\n\n") {
             details.push('\n');
         }
+        let cases = CaseTable::new(&roster, report.results());
+        details.extend(cases.describe_totals());
         Self {
             workload,
+            cases,
+            other_runs: Vec::new(),
             scope: format!("seeds {seeds:?}"),
             validity: report.tally().validity(),
             details,
@@ -134,6 +145,8 @@ impl<'a> Summary<'a> {
             failures: failures.collect(),
             doubts: Vec::new(),
             effects: Effects::default(),
+            cases: CaseTable::default(),
+            other_runs: Vec::new(),
             grids: Vec::new(),
             store: None,
         }
@@ -167,6 +180,11 @@ impl<'a> Summary<'a> {
         settings: &Settings,
         format: Format,
     ) -> Result<(), CliError> {
+        // A row's example is its first seed, which need not be the shortest of its group.
+        for GroupSummary { group, .. } in self.failures.iter_mut().chain(&mut self.doubts) {
+            let stored = group.seeds.iter().position(|seed| runs.contains_key(seed));
+            group.seeds[..=stored.unwrap_or(0)].rotate_right(1);
+        }
         let failed: Vec<_> =
             self.failures.iter().map(|it| runs.remove(&it.group.seeds[0])).collect();
         let mut lines = String::new();
@@ -179,7 +197,13 @@ impl<'a> Summary<'a> {
                 doubt.link(&report);
                 kind = &doubt.group.kinds[0];
             }
-            lines += &format!("Stored seed {seed} ({kind}): {}\n", shell::path(&report.directory));
+            let row = link_rows(&mut self.cases.rows, seed, &report.directory);
+            if row.is_some() || self.cases.rows.is_empty() {
+                let kind = row.map_or(kind.to_owned(), |number| format!("row {number}"));
+                lines +=
+                    &format!("Stored seed {seed} ({kind}): {}\n", shell::path(&report.directory));
+            }
+            self.other_runs.push(report.directory);
         }
         // Beside a failure, only the page lists them.
         if !lines.is_empty() && self.failures.is_empty() {
@@ -189,8 +213,54 @@ impl<'a> Summary<'a> {
             let Some(run) = run else { continue };
             failure
                 .store(&format!("seed {}", run.plan.seed), format, || settings.store_seed(run))?;
+            if let Some(directory) = &failure.directory {
+                link_rows(&mut self.cases.rows, failure.group.seeds[0], directory);
+            }
         }
         Ok(())
+    }
+
+    /// Saves the rows for `glomers accept`. If some need review, returns how to accept them.
+    pub(crate) fn offer_rows(&self, cluster: PathBuf, store: &Path) -> Option<String> {
+        let rows = &self.cases.rows;
+        if let Err(error) = (LatestRows { cluster, rows: rows.clone() }).write(store) {
+            output::note(&format!("warning: can't save the sweep's rows: {error}"));
+            return None;
+        }
+        let numbers = (1..).zip(rows).filter(|(_, row)| row.fate == Fate::Review);
+        let numbers =
+            numbers.map(|(number, _)| number.to_string()).reduce(|all, it| all + " " + &it)?;
+        let option =
+            (store != Path::new(DEFAULT_STORE)).then(|| format!(" --store {}", shell::path(store)));
+        let command = shell::own(&format!("accept {numbers}{}", option.unwrap_or_default()));
+        Some(format!("Accept the rows that are harmless:\n  {command}"))
+    }
+
+    /// JUnit XML with the whole search as one test, and one more for each case that met a fault.
+    fn to_junit(&self, name: &str, text: &str) -> Result<String, CliError> {
+        let whole = Case {
+            name,
+            class: self.workload,
+            validity: self.validity,
+            sentence: &self.verdict,
+            findings: &[],
+            output: text,
+            time: None,
+        };
+        let tallies = &self.cases.tallies;
+        let counts: Vec<String> = tallies.iter().map(CaseTally::counts).collect();
+        let cases = tallies.iter().zip(&counts).filter_map(|(tally, output)| {
+            let row = self.cases.rows.iter().find(|row| row.cases.contains(&tally.name));
+            let sentence = row.map_or("", |row| &row.message);
+            Some(Case {
+                name: &tally.name,
+                validity: tally.worst()?.validity(),
+                sentence,
+                output,
+                ..whole
+            })
+        });
+        Ok(junit::report("glomers sweep", [whole].into_iter().chain(cases))?)
     }
 
     /// Writes the page, if there is a place for it, and returns a line with its path.
@@ -205,9 +275,10 @@ impl<'a> Summary<'a> {
             doubts,
             grids: self.grids.clone(),
             effects: self.effects.clone(),
+            cases: self.cases.clone(),
         };
-        let all = self.failures.iter().chain(&self.doubts);
-        let stored: Vec<_> = all.filter_map(|it| it.directory.clone()).collect();
+        let failed = self.failures.iter().filter_map(|it| it.directory.clone());
+        let stored: Vec<_> = failed.chain(self.other_runs.clone()).collect();
         let has_failed_run = self.failures.iter().any(|it| it.directory.is_some());
         let store = self.store.as_deref().filter(|_| !has_failed_run);
         let page = relations::link_sweep(sweep, &stored, store).unwrap_or_else(|error| {
@@ -225,8 +296,7 @@ impl<'a> Summary<'a> {
         self.publish_verdict(format)
     }
 
-    /// Prints the verdict and the document of a machine-readable format, and informs GitHub. In
-    /// JUnit, the whole search is one test.
+    /// Prints the verdict and the document of a machine-readable format, and informs GitHub.
     pub(crate) fn publish_verdict(&self, format: Format) -> Result<(), CliError> {
         let name = format!("{}, {}", self.workload, self.scope);
         let details = format!("{}{}", self.details, self.effects);
@@ -234,16 +304,7 @@ impl<'a> Summary<'a> {
         github::publish_search(&name, self.validity, &self.verdict, &details);
         format.print_prose(&format!("{}{}\n", self.effects, self.verdict))?;
         if format == Format::Junit {
-            let case = Case {
-                name: &name,
-                class: self.workload,
-                validity: self.validity,
-                sentence: &self.verdict,
-                findings: &[],
-                output: &text,
-                time: None,
-            };
-            output::print(&junit::report("glomers sweep", [case])?)?;
+            output::print(&self.to_junit(&name, &text)?)?;
         }
         let [failures, doubts] = [&self.failures, &self.doubts]
             .map(|groups| Value::Vector(groups.iter().map(|it| it.value.clone()).collect()));
@@ -252,6 +313,8 @@ impl<'a> Summary<'a> {
         let has_table = !self.effects.rows.is_empty();
         let effects = has_table.then(|| ("strategies", self.effects.to_value()));
         let entries = head.into_iter().chain(doubts).chain(effects).chain(self.of_test.clone());
+        let has_cases = !self.cases.tallies.is_empty();
+        let entries = entries.chain(self.cases.to_entries().into_iter().filter(|_| has_cases));
         Ok(format
             .print_map(&Value::record(entries.chain([("valid?", self.validity.to_value())])))?)
     }
@@ -298,6 +361,14 @@ impl GroupSummary {
         let shrink = shell::own(&format!("shrink {directory}"));
         Ok(format.print_prose(&format!("Stored {name}. To shrink it:\n  {shrink}\n\n"))?)
     }
+}
+
+/// Gives a stored run to the rows whose example it is, and returns the number of the first.
+fn link_rows(rows: &mut [CaseRow], seed: u64, directory: &Path) -> Option<usize> {
+    rows.iter_mut()
+        .filter(|it| it.seeds[0] == seed)
+        .for_each(|it| it.run = relations::name(directory));
+    rows.iter().position(|row| row.seeds[0] == seed).map(|index| index + 1)
 }
 
 /// An interrupted run is not offered, because it may be incomplete.

@@ -1,16 +1,19 @@
 //! Reads the table `[client]` or `[test]`.
 
 use glomers_protocol::NodeId;
-use toml::de::DeTable;
+use toml::de::{DeTable, DeValue};
 
 use super::{Reader, TASK_TIMEOUT};
+use crate::plan::cluster_file::accepted::Accepted;
 use crate::plan::cluster_file::definition::{
-    CHECK, Clients, Driver, Environment, Faults, RUN, Role, SETUP, Task, TestOptions,
+    CASE, CHECK, Clients, Command, Driver, Environment, Faults, RUN, Role, SETUP, Task, TestOptions,
 };
 use crate::plan::document::{Item, Key, Mistake, advice};
 
-const TEST_KEYS: [&str; 10] = [
+const TEST_KEYS: [&str; 12] = [
     RUN,
+    CASE,
+    "results",
     CHECK,
     SETUP,
     "env",
@@ -83,6 +86,9 @@ impl Reader<'_> {
                 role.tasks.insert(name, Task { run: self.command(value)?, ..task.clone() });
             }
         }
+        if let Some(value) = table.get(CASE) {
+            role.tasks.insert(CASE, Task { run: self.case_command(value)?, ..task.clone() });
+        }
         role.tasks.insert(RUN, task);
         Ok(role)
     }
@@ -90,21 +96,36 @@ impl Reader<'_> {
     fn test_options(&self, table: &DeTable<'_>) -> Result<TestOptions, Mistake> {
         let listed = table.get("allow-failure").filter(|value| value.get_ref().is_array());
         let messages = listed.map(|value| self.names(value)).transpose()?.unwrap_or_default();
-        let options = TestOptions {
+        Ok(TestOptions {
             timeout: table.get("timeout").map_or(Ok(TASK_TIMEOUT), |it| self.duration(it))?,
             has_check: table.contains_key(CHECK),
-            allowed_messages: messages.into_iter().map(|(text, _)| text).collect(),
+            allowed: messages.iter().map(|(text, _)| Accepted::containing(text)).collect(),
+            accepted: Vec::new(),
+            results: table.get("results").map(|value| self.results(value)).transpose()?,
+            selects_cases: table.contains_key(CASE),
             allows_failure: listed.is_some() || self.flag(table, "allow-failure")? == Some(true),
             runs_once: self.flag(table, "repeat")? == Some(false),
             localhost: table.get("localhost").map_or(Ok(Vec::new()), |it| self.hosts(it))?,
-        };
-        match table.get("allow-failure") {
-            Some(value) if options.allows_failure && !options.has_check => Err(self.error(
-                value.span(),
-                "with `allow-failure`, the test needs a `check` that must pass",
-            )),
-            _ => Ok(options),
+        })
+    }
+
+    fn results(&self, value: &Item<'_>) -> Result<String, Mistake> {
+        match self.string(value)? {
+            path if path.is_empty() || path.contains(['{', '*']) => {
+                Err(self.expected(value, "the plain path of a file or a folder"))
+            }
+            path => Ok(path.to_owned()),
         }
+    }
+
+    /// The launcher replaces `{case}` and `{class}`, so they are literal text here.
+    fn case_command(&self, value: &Item<'_>) -> Result<Command, Mistake> {
+        let text = self.string(value)?;
+        if !text.contains("{case}") {
+            return Err(self.expected(value, "a command with {case} in it"));
+        }
+        let text = text.replace("{case}", "{{case}}").replace("{class}", "{{class}}");
+        self.command(&Item::new(value.span(), DeValue::String(text.into())))
     }
 
     /// A list of the names of hosts.

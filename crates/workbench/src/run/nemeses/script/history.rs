@@ -145,6 +145,8 @@ fn random_fault(plan: &CheckedPlan, name: &str, request: &Value, result: &Value)
         Fault::Lose { .. }
         | Fault::Duplicate { .. }
         | Fault::Reorder { .. }
+        | Fault::Connection(_)
+        | Fault::Deploy(_)
         | Fault::Stall { .. }
         | Fault::Run { .. }
         | Fault::OneMessage { .. } => {}

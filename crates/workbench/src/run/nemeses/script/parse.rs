@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
-use glomers_world::MessageEnd;
 use glomers_world::internal::stalls::{Point, Site};
+use glomers_world::{MessageEnd, Side};
 
+use super::super::connection::ConnectionFault;
 use super::super::fault::Fault;
 use super::super::links::BadLinks;
 use super::super::rules::NthMessage;
@@ -16,7 +17,7 @@ use crate::plan::{OperatorCommand, name_problem};
 use crate::run::cluster::DiskFault;
 
 const FAULTS: &str = "cut, lose, slow, delay, hold, duplicate, reorder, kill, pause, skew, stall, \
-    fail, reset, run, `NODE joins`, `NODE leaves` or heal";
+    fail, reset, deploy, run, `NODE joins`, `NODE leaves` or heal";
 
 pub(super) fn statements(
     text: &str,
@@ -93,11 +94,16 @@ impl<'a> Reader<'a> {
         let lasts = if self.accept("for") { Some(self.duration()?) } else { None };
         self.accept(",");
         let fault = self.fault()?;
+        let has_connection = matches!(&start, Start::When { trigger, .. }
+            if matches!(trigger.event, TriggerEvent::Request { .. }));
+        if !has_connection && matches!(fault, Some(Fault::Connection(it)) if it.number.is_none()) {
+            return Err(word.error("`this connection` needs `requests` or `answers` as its start"));
+        }
         let is_lasting = fault.as_ref().is_some_and(Fault::has_duration);
         if !is_lasting && lasts.is_some() {
             let what = match fault {
                 None => "`heal` does",
-                Some(Fault::Reset { .. }) => "`reset` does",
+                Some(Fault::Reset { .. } | Fault::Connection(_)) => "`reset` does",
                 Some(Fault::Run { .. }) => "`run` does",
                 Some(_) => "joining and leaving do",
             };
@@ -175,8 +181,7 @@ impl<'a> Reader<'a> {
             "lose" if self.accept("message") => {
                 Fault::OneMessage { message: self.nth_message()?, delay: None }
             }
-            // A node may be called `message`.
-            "delay" if !self.is_node("message") && self.accept("message") => {
+            "delay" if self.keyword("message") => {
                 let message = self.nth_message()?;
                 self.expect("by")?;
                 Fault::OneMessage { message, delay: Some(self.duration()?) }
@@ -199,6 +204,8 @@ impl<'a> Reader<'a> {
                 self.expect("by")?;
                 Fault::Delay { links, delay: self.duration()? }
             }
+            "hold" if self.keyword("replies") => self.connection(Some(Side::Acceptor))?,
+            "hold" if self.keyword("requests") => self.connection(Some(Side::Initiator))?,
             "hold" => Fault::Hold { links: self.links()?, is_once: self.accept("once") },
             "duplicate" => {
                 let probability = self.probability()?;
@@ -243,6 +250,10 @@ impl<'a> Reader<'a> {
                     if word.text == "stall" { DiskFault::Stall } else { DiskFault::Failure };
                 Fault::Disk(fault, self.some_nodes()?)
             }
+            "deploy" => Fault::Deploy(self.some_nodes()?),
+            "reset" if self.is_keyword("this") || self.is_keyword("connection") => {
+                self.connection(None)?
+            }
             "reset" => {
                 let nodes = self.some_nodes()?;
                 let peers = self.accept("from").then(|| self.peers(&nodes)).transpose()?;
@@ -251,6 +262,16 @@ impl<'a> Reader<'a> {
             "run" => self.command()?,
             _ => return Err(word.expected(FAULTS)),
         }))
+    }
+
+    /// `this connection` or `connection 7`, after `on` if it is held.
+    fn connection(&mut self, held: Option<Side>) -> Result<Fault, ScriptError> {
+        held.map(|_| self.expect("on")).transpose()?;
+        let is_triggered = self.accept("this");
+        self.expect("connection")?;
+        let word = (!is_triggered).then(|| self.take());
+        let number = word.map(|it| it.text.parse().map_err(|_| it.expected("a number")));
+        Ok(Fault::Connection(ConnectionFault { held, number: number.transpose()? }))
     }
 
     /// `compact on db-1`.
@@ -351,8 +372,14 @@ impl<'a> Reader<'a> {
         number.and_then(|it| it.try_into().ok()).ok_or_else(|| word.expected("a number above 0"))
     }
 
-    fn is_node(&self, name: &str) -> bool {
-        self.nodes.iter().chain(self.joining).any(|node| node.as_str() == name)
+    /// Whether this word follows, and no node has it as its name.
+    fn is_keyword(&self, word: &str) -> bool {
+        self.peek().text == word
+            && self.nodes.iter().chain(self.joining).all(|node| node.as_str() != word)
+    }
+
+    fn keyword(&mut self, word: &str) -> bool {
+        self.is_keyword(word) && self.accept(word)
     }
 
     fn node(&mut self) -> Result<NodeId, ScriptError> {

@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use glomers_node::Time;
 use glomers_protocol::{Header, NodeId, RawValue};
-use glomers_world::{MessageEnd, MessageEvent, World};
+use glomers_world::{ConnectionEvent, MessageEnd, MessageEvent, Side, World};
 
 use super::super::fault::Fault;
 use super::{Start, Statement, Trigger, TriggerEvent};
 use crate::run::account::Omission;
 use crate::run::nemeses::{FaultContext, InjectionId, REACTION_TIME};
-use crate::run::requests::{self, Entry};
+use crate::run::requests::{self, Entry, MIN_WAIT};
 
 /// The next action of a script.
 #[derive(Debug, Clone)]
@@ -49,6 +49,11 @@ struct Waiting {
     statements: Vec<(Trigger, Statement)>,
     /// The statements whose trigger has occurred.
     fired: Vec<Statement>,
+    /// The connections that a trigger holds until their client gives up: since when, and the text
+    /// of the statement.
+    held: BTreeMap<u64, (Time, String)>,
+    /// The statements whose client has given up.
+    given_up: Vec<String>,
 }
 
 impl ScriptRun {
@@ -70,7 +75,12 @@ impl ScriptRun {
             let waiting = Rc::clone(&run.waiting);
             world.watch(move |event| waiting.borrow_mut().observe_message(event));
             let waiting = Rc::clone(&run.waiting);
-            requests::watch(world, move |entry| waiting.borrow_mut().observe_request(entry));
+            let start = world.now();
+            requests::watch(world, move |entry| waiting.borrow_mut().observe_request(start, entry));
+            let waiting = Rc::clone(&run.waiting);
+            world.watch_connections(move |now, connection, event| {
+                waiting.borrow_mut().observe_connection(now, connection.number, *event);
+            });
             let waiting = Rc::clone(&run.waiting);
             world.watch_logs(move |line| {
                 waiting.borrow_mut().observe(
@@ -141,6 +151,13 @@ impl ScriptRun {
             };
             self.plan(now + after, statement);
         }
+        let given_up = std::mem::take(&mut self.waiting.borrow_mut().given_up);
+        for text in given_up {
+            if let Some(&(id, ..)) = self.begun.iter().rfind(|begun| begun.1 == text) {
+                self.planned.retain(|(_, it)| !matches!(it, Request::End(other) if *other == id));
+                self.insert(now + REACTION_TIME, Request::End(id));
+            }
+        }
         let is_due = self.planned.first().is_some_and(|(due, _)| *due <= now);
         is_due.then(|| self.planned.remove(0).1)
     }
@@ -186,13 +203,34 @@ impl Waiting {
         });
     }
 
-    fn observe_request(&mut self, entry: &Entry) {
+    fn observe_request(&mut self, start: Time, entry: &Entry) {
+        let known = self.fired.len();
         let (node, other) =
             if entry.is_reply { (&entry.dest, &entry.src) } else { (&entry.src, &entry.dest) };
         self.observe(node, 1, |event| {
             matches!(event, TriggerEvent::Request { is_reply, words, peer }
                 if (*is_reply, peer) == (entry.is_reply, other) && entry.has_words(words))
         });
+        for statement in &mut self.fired[known..] {
+            if let (Some(Fault::Connection(fault)), Some(number)) =
+                (&mut statement.fault, entry.connection)
+                && fault.number.is_none()
+            {
+                fault.number = Some(number);
+                self.held.insert(number, (start + entry.at, statement.to_string()));
+            }
+        }
+    }
+
+    fn observe_connection(&mut self, now: Time, number: u64, event: ConnectionEvent) {
+        use ConnectionEvent::{Closed, Reset, Sent};
+        let has_acted = matches!(
+            event,
+            Sent { from: Side::Initiator, .. } | Closed { from: Side::Initiator } | Reset { .. }
+        );
+        if has_acted && self.held.get(&number).is_some_and(|it| now >= it.0 + MIN_WAIT) {
+            self.given_up.extend(self.held.remove(&number).map(|(_, text)| text));
+        }
     }
 
     /// Counts `count` events of a node for each trigger that matches them.

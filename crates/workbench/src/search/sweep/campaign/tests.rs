@@ -4,7 +4,7 @@ use std::time::Duration;
 use glomers_node::Random;
 
 use super::*;
-use crate::plan::service::{Point, PointKind, Survey};
+use crate::plan::service::{Context, Point, PointKind, Survey};
 use crate::plan::{ClusterFile, KillStorage};
 use crate::run::nemeses::adversary::{FAULTS, TACTICS};
 use crate::run::nemeses::{ADVERSARY, OPERATOR, STALL};
@@ -47,9 +47,10 @@ fn survey(plan: &Plan, points: u64) -> Survey {
         is_answered: true,
         causes_sync: false,
         after_kill_of: None,
+        context: Context::default(),
     };
     let points = (0..points).map(point).collect();
-    Survey { duration: Duration::from_secs(1), points, no_overlap: None }
+    Survey { duration: Duration::from_secs(1), points, ..Survey::default() }
 }
 
 /// A random system, with random options.

@@ -3,12 +3,12 @@
 //! A node keeps its state in a file if it writes that file while it serves operations, and reads it
 //! after a restart. A log is never read, and caches and process ids are written at the start.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::plan::service::Survey;
+use crate::plan::service::{Survey, TestRule};
 use crate::run::account::FileUse;
 
 /// A server may go on starting for this long after it is ready.
@@ -27,8 +27,8 @@ pub struct Subject {
     pub(crate) has_syncs: bool,
     /// How long a test program takes without faults, rounded up.
     pub(crate) test_length: Option<Duration>,
-    /// Whether it fails if one of its requests is lost.
-    pub(crate) is_fragile: bool,
+    /// Which errors it expects, and how it takes a lost request.
+    pub(crate) test_rules: BTreeSet<TestRule>,
     /// Its points, if faults may be planned there.
     pub(crate) survey: Option<Survey>,
 }

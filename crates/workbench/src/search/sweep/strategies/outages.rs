@@ -6,8 +6,8 @@ use glomers_check::internal::CompactSort;
 use glomers_protocol::NodeId;
 
 use super::Strategy;
-use crate::plan::PlannedHost;
 use crate::plan::service::{Point, PointKind, Survey};
+use crate::plan::{Plan, PlannedHost};
 use crate::search::sweep::setup::{Reason, Setup, require};
 use crate::search::sweep::turn::{Draft, Turn};
 use crate::search::trial::{self, Action, Outage, Trial};
@@ -28,6 +28,8 @@ pub(super) const STRATEGY: Strategy = Strategy {
 const SHORT: Duration = Duration::from_secs(8);
 const MEDIUM: Duration = Duration::from_secs(70);
 const LONG: Duration = Duration::from_secs(600);
+/// So many cases fail in a busy outage, which is more than most pools have connections.
+const BUSY_CASES: usize = 32;
 /// Each role gets the outages of one group before any gets the next.
 const OUTAGES: [&[(Outage, Duration)]; 3] = [
     &[(Outage::Kill, SHORT), (Outage::Flap, Duration::from_secs(48)), (Outage::Pause, SHORT)],
@@ -64,14 +66,14 @@ fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
     for (round, group) in OUTAGES.into_iter().enumerate() {
         for role in hosts[..plan.nodes.len()].chunk_by(|one, other| one.role == other.role) {
             let allowed = group.iter().filter(|(kind, _)| match kind {
-                Outage::Kill | Outage::Flap => role[0].accepts("kill"),
+                Outage::Kill | Outage::Flap | Outage::Busy(_) => role[0].accepts("kill"),
                 Outage::Pause => role[0].accepts("pause"),
                 Outage::Isolate => {
                     role[0].accepts("partition") && !trial::peers(plan, &names(role)).is_empty()
                 }
                 Outage::Vanish => setup.may_lose_power(&role[0]),
             });
-            trials.extend(allowed.map(|&it| outage(survey, role, it, round)));
+            trials.extend(allowed.map(|&it| outage(plan, survey, role, it, round)));
         }
     }
     trials
@@ -80,17 +82,26 @@ fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
 /// An outage that begins at one of a role's requests, and at another one in each round. Long kills
 /// and the longest outages affect all its hosts.
 fn outage(
+    plan: &Plan,
     survey: &Survey,
     role: &[PlannedHost],
-    (kind, lasts): (Outage, Duration),
+    (mut kind, lasts): (Outage, Duration),
     round: usize,
 ) -> Trial {
     let mut hosts = names(role);
     let requests = requests_of(survey, &hosts);
-    let point = requests.get(round % requests.len().max(1)).copied();
+    let mut point = requests.get(round % requests.len().max(1)).copied();
     if lasts != LONG && (kind, lasts) != (Outage::Kill, MEDIUM) {
         hosts.retain(|host| point.is_none_or(|it| [&it.src, &it.dest].contains(&host)));
         hosts.truncate(1);
+    }
+    // Each execution of the test is a new process, so only a server can leak.
+    let has_caller =
+        requests.iter().any(|it| hosts.contains(&it.dest) && plan.nodes.contains(&it.src));
+    if (kind, lasts) == (Outage::Kill, MEDIUM) && has_caller && !plan.test_options().runs_once {
+        kind = Outage::Busy(BUSY_CASES.div_ceil(survey.cases.len().max(1)));
+        // With a point, each execution might be a single case.
+        point.take_if(|it| it.context.alone.is_some());
     }
     Trial::new(Action::Outage { kind, hosts, lasts }, point, survey.duration)
 }
@@ -105,6 +116,8 @@ fn requests_of<'a>(survey: &'a Survey, hosts: &[NodeId]) -> Vec<&'a Point> {
         survey.points.iter().filter(|it| it.kind != PointKind::Sync && it.after_kill_of.is_none());
     let mut requests: Vec<_> =
         requests.filter(|it| hosts.contains(&it.src) || hosts.contains(&it.dest)).collect();
-    requests.compact_sort_by_key(|it| usize::MAX - it.occurrences.len());
+    requests.compact_sort_by_key(|it| {
+        (it.context.is_routine, it.context.repetition, usize::MAX - it.occurrences.len())
+    });
     requests
 }

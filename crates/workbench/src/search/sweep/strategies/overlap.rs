@@ -9,14 +9,19 @@ pub(super) const STRATEGY: Strategy = Strategy {
     name: "overlap",
     weight: 3,
     does: "runs two to four executions of the test at once",
-    needs: "a `[test]` that passes beside itself",
+    needs: "a `[test]` that may run beside itself",
     effects: &[OVERLAP],
-    applies: |setup| setup.survey()?.no_overlap.clone().map_or(Ok(()), Err),
+    applies: |setup| {
+        let Survey { no_overlap, has_clash, .. } = setup.survey()?;
+        no_overlap.clone().filter(|_| !has_clash).map_or(Ok(()), Err)
+    },
     trials: Some(trials),
     plan: |turn| turn.next_trial(),
 };
 
 fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
     let counts = if setup.limits.swarm.clients { [2, 3, 4] } else { [setup.base.concurrency; 3] };
-    counts.map(|count| Trial::new(Action::Overlap(count), None, survey.duration)).into()
+    // One run is enough to show a clash.
+    let counts = counts.into_iter().take(if survey.has_clash { 1 } else { counts.len() });
+    counts.map(|count| Trial::new(Action::Overlap(count), None, survey.duration)).collect()
 }

@@ -4,14 +4,16 @@ use glomers_check::internal::CompactSort;
 use glomers_protocol::NodeId;
 
 use super::Strategy;
-use crate::plan::service::{PointKind, Survey};
+use crate::plan::PlannedHost;
+use crate::plan::service::{Context, PointKind, Survey};
+use crate::run::requests::MIN_WAIT;
 use crate::search::sweep::setup::{Reason, Setup, require};
 use crate::search::trial::{Action, Trial};
 
 pub(super) const STRATEGY: Strategy = Strategy {
     name: "points",
     weight: 20,
-    does: "loses each kind of request and its reply, and kills its sender and its receiver",
+    does: "loses or delays each kind of request and reply, and kills or deploys its hosts",
     needs: "a cluster file with a `[test]`",
     effects: &[],
     applies,
@@ -25,7 +27,7 @@ fn applies(setup: &Setup) -> Result<(), Reason> {
     require(!trials(setup, survey).is_empty(), "ruled out by the key `faults`")
 }
 
-/// Requests that cause a sync come first, since they change something, and second faults last.
+/// Requests that cause a sync come first, since they change something, and routine ones last.
 fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
     let hosts = setup.base.hosts();
     let mut ranked = Vec::new();
@@ -38,24 +40,39 @@ fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
             PointKind::Datagram => src.accepts("partition") && dest.accepts("partition"),
             PointKind::Sync => false,
         };
+        let Context { silences, repetition, is_routine, .. } = point.context;
+        let (may_kill, is_own) = (src.accepts("kill"), src.kind.is_driver());
+        let kill_waiting = |host: &PlannedHost, is_after_reply| {
+            let is_possible =
+                host.accepts("kill") && silences[usize::from(is_after_reply)] >= MIN_WAIT;
+            (
+                Action::KillWaiting { host: host.name.clone(), is_after_reply },
+                is_possible && !is_second,
+            )
+        };
         let actions = [
-            (Action::KillSender, !is_sync && src.accepts("kill")),
+            (Action::KillSender, !is_sync && may_kill),
             (Action::LoseReply, may_lose && point.is_answered),
+            (Action::LoseRequest, may_lose),
+            (Action::LateReply, point.is_answered && src.accepts("slow") && dest.accepts("slow")),
             // All kills of a run have the same effect on disks.
             (
                 Action::CutPower,
                 setup.may_lose_power(dest) && !is_second && (is_sync || point.is_answered),
             ),
-            (Action::LoseRequest, may_lose),
+            kill_waiting(if is_own { dest } else { src }, true),
+            kill_waiting(dest, false),
+            (
+                Action::Deploy,
+                !is_second && if is_sync { is_own && dest.accepts("kill") } else { may_kill },
+            ),
         ];
-        let penalty = if is_second {
-            6
-        } else if point.causes_sync {
-            0
-        } else {
-            3
-        };
-        for (rank, (action, _)) in actions.into_iter().enumerate().filter(|(_, it)| it.1) {
+        let penalties = [(!point.causes_sync, 5), (is_routine, 10), (is_second, 10)];
+        let penalty =
+            6 * repetition + penalties.iter().filter(|it| it.0).map(|it| it.1).sum::<usize>();
+        // Other cases may assert what the first one does not, so they get the likeliest faults too.
+        let count = if repetition == 0 { actions.len() } else { 3 };
+        for (rank, (action, _)) in actions.into_iter().enumerate().take(count).filter(|it| it.1.1) {
             ranked.push((2 * rank + penalty, Trial::new(action, Some(point), survey.duration)));
         }
     }

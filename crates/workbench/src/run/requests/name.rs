@@ -1,0 +1,136 @@
+//! What an engineer calls a request: `POST /users/*/deposits`, `SELECT … FROM users` or
+//! `HGET job:*`. A name consists of *parts* and punctuation, and `*` stands for any one part.
+
+use glomers_world::internal::Secrets;
+
+use super::{is_encrypted, without_lengths};
+
+/// A list of columns may take this long to end.
+const HEAD_BYTES: usize = 2_048;
+const MAX_WORDS: usize = 3;
+const MAX_WORD_BYTES: usize = 96;
+pub(crate) const ANY: &str = "*";
+
+/// The name of a request, without its numbers, its quoted values and its credentials.
+pub(crate) fn of(data: &[u8], secrets: &Secrets) -> String {
+    let known = match data {
+        _ if is_encrypted(data) => return format!("encrypted {}B", data.len()),
+        // These messages of MySQL and PostgreSQL have no text.
+        [_, _, 0, 0, 0x17, statement, 0, 0, 0, ..] => return format!("EXECUTE stmt{statement}"),
+        [1, 0, 0, 0, 1] | [b'X', 0, 0, 0, 4] => "quit",
+        [0, 0, 0, 8, 4, 210, 22, _] => "negotiate encryption",
+        [0, 0, _, _, 0, 3, 0, _, b'a'..=b'z', ..] => "start session",
+        [b'p', 0, 0, ..] => "authenticate",
+        _ => "",
+    };
+    if !known.is_empty() {
+        return known.to_owned();
+    }
+    let head = without_lengths(secrets.public_part(&data[..data.len().min(HEAD_BYTES)]));
+    let start = &head[..head.len().min(MAX_WORD_BYTES)];
+    let is_binary = 4 * start.iter().filter(|byte| !byte.is_ascii()).count() > start.len();
+    let text = String::from_utf8_lossy(&head);
+    match route(&text).or_else(|| first_words(&text)).filter(|_| !is_binary) {
+        Some(name) => keep_parts(&name, |part| !part.bytes().all(|byte| byte.is_ascii_digit())),
+        None => format!("data {}B", data.len()),
+    }
+}
+
+/// The method and the path of a request line.
+fn route(text: &str) -> Option<String> {
+    let (method, rest) = text.split_once(" /")?;
+    let path: String = rest.chars().take_while(|it| is_in_word(*it)).take(MAX_WORD_BYTES).collect();
+    let is_method = !method.is_empty() && method.bytes().all(|byte| byte.is_ascii_uppercase());
+    is_method.then(|| format!("{method} /{path}"))
+}
+
+fn first_words(text: &str) -> Option<String> {
+    let words = text.split('\'').step_by(2).flat_map(|code| code.split(|it| !is_in_word(it)));
+    let words: Vec<&str> = words
+        .filter(|word| (2..=MAX_WORD_BYTES).contains(&word.len()))
+        .filter(|word| word.contains(|it: char| it.is_ascii_alphabetic()))
+        .collect();
+    let first = &words[..words.len().min(MAX_WORDS)];
+    let select = first.iter().position(|word| word.eq_ignore_ascii_case("select"));
+    match select.zip(words.windows(2).find(|pair| pair[0].eq_ignore_ascii_case("from"))) {
+        Some((select, source)) => Some([&first[..=select], &["…"], source].concat().join(" ")),
+        None => (!first.is_empty()).then(|| first.join(" ")),
+    }
+}
+
+fn is_in_part(character: char) -> bool {
+    character.is_ascii_alphanumeric() || matches!(character, '_' | '*')
+}
+
+fn is_in_word(character: char) -> bool {
+    character.is_ascii_alphanumeric() || "_./:-@%".contains(character)
+}
+
+/// The parts of a name, and each character between them.
+pub(crate) fn pieces(mut name: &str) -> impl Iterator<Item = &str> {
+    std::iter::from_fn(move || {
+        let end = name.find(|it| !is_in_part(it)).unwrap_or(name.len());
+        let piece;
+        (piece, name) = name.split_at(end.max(name.chars().next()?.len_utf8()));
+        Some(piece)
+    })
+}
+
+/// Replaces the other parts with `*`. The name ends before a later word that has no part left.
+pub(crate) fn keep_parts(name: &str, is_kept: impl Fn(&str) -> bool) -> String {
+    let masked =
+        pieces(name).map(|it| if it.starts_with(is_in_part) && !is_kept(it) { ANY } else { it });
+    let masked: String = masked.collect();
+    let says_something = |&(index, word): &(usize, &str)| {
+        index == 0 || word.starts_with(['/', '…']) || word.contains(char::is_alphanumeric)
+    };
+    let words = masked.split(' ').enumerate().take_while(says_something);
+    Vec::from_iter(words.map(|(_, word)| word)).join(" ")
+}
+
+/// Whether the first words of a name match a pattern.
+pub(crate) fn begins_with(name: &str, pattern: &str) -> bool {
+    let mut actual = pieces(name);
+    pieces(pattern).all(|expected| {
+        actual
+            .next()
+            .is_some_and(|it| it == expected || expected == ANY && it.starts_with(is_in_part))
+    }) && actual.next().is_none_or(|next| next == " ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_request_has_the_name_that_its_author_would_use() {
+        for (data, expected) in [
+            (&b"PUT /v1/users/17?a=b HTTP/1.1\r\nHost: api\r\n"[..], "PUT /v1/users/*"),
+            (b"GET / HTTP/1.1\r\nHost: api\r\n", "GET /"),
+            (b"*2\r\n$7\r\nHGETALL\r\n$9\r\nrq:job:41\r\n", "HGETALL rq:job:*"),
+            (b"*2\r\n$4\r\nAUTH\r\n$5\r\nplum1\r\n", "AUTH"),
+            (b"Q\0\0\0xinsert into wallets values ('a')", "insert into wallets"),
+            (b"Q\0\0\0xSELECT u.id, u.name, 'from me' FROM users u", "SELECT … FROM users"),
+            (b"B\0\0\0x\0stmtcache_3f9a\0\0\x01", "stmtcache_3f9a"),
+            (b"\0\0\0\x08\x04\xd2\x16\x2f", "negotiate encryption"),
+            (b"\x17\x03\x03\0\x0cby pure luck", "encrypted 17B"),
+            (b"1234\n", "data 5B"),
+        ] {
+            assert_eq!(of(data, &Secrets::default()), expected);
+        }
+    }
+
+    #[test]
+    fn a_pattern_matches_whole_words() {
+        assert_eq!(keep_parts("SET job:4f x9-4f on", |it| !it.contains(['4', '9'])), "SET job:*");
+        for (pattern, matches) in [
+            ("GET /a/*", true),
+            ("GET", true),
+            ("GET /a", false),
+            ("GE", false),
+            ("GET /a/*/*", false),
+        ] {
+            assert_eq!(begins_with("GET /a/4f", pattern), matches, "{pattern}");
+        }
+    }
+}

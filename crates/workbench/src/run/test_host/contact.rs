@@ -1,0 +1,249 @@
+//! What happens on the connections of a cluster file's test program.
+//!
+//! A request has failed if its connection is refused, reset or closed, if the test stops waiting
+//! for it, or if the reply is an explicit refusal. Concurrent executions share these facts.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+
+use glomers_node::Time;
+use glomers_protocol::NodeId;
+use glomers_world::internal::{Payload, Secrets};
+use glomers_world::{Connection, ConnectionEvent, DatagramEvent, ResetCause, Side, World};
+
+use crate::run::requests::{MIN_WAIT, is_encrypted, name};
+use crate::similarity::pattern;
+use crate::workloads::test_program::completion::Requests;
+
+/// All datagrams count as one connection.
+pub(super) const DATAGRAMS: u64 = u64::MAX;
+/// The launcher's times are rounded, and each read advances its clock.
+pub(super) const CLOCK_ERROR: Duration = Duration::from_micros(5);
+/// Refusals are told apart by their first bytes.
+const REFUSAL_BYTES: usize = 256;
+
+/// The traffic of the executions in progress. Each list is in the order of time.
+#[derive(Default)]
+pub(super) struct Contact {
+    /// Whether a connection or a datagram has linked the test to another host.
+    pub(super) is_made: bool,
+    /// The connections that the test has opened, by number.
+    links: BTreeMap<u64, Link>,
+    /// The time and the connection of each write of the test, in the whole run.
+    pub(super) writes: Vec<(Time, u64)>,
+    pub(super) answers: Vec<Time>,
+    failures: Vec<Failure>,
+    /// The long waits that have ended with a reply, each with its start.
+    waits: Vec<(Time, Failure)>,
+}
+
+/// A failed request.
+#[derive(Debug, Clone)]
+pub(super) struct Failure {
+    /// When the test could notice.
+    pub(super) at: Time,
+    /// The index of the write that began the request, or would have.
+    pub(super) write: usize,
+    /// The request's first word, and the words of its refusal.
+    pub(super) kind: String,
+}
+
+#[derive(Default)]
+struct Link {
+    /// Since when the test has been waiting.
+    asked_at: Option<Time>,
+    write: usize,
+    kind: String,
+    /// The bytes of a reply that have not arrived.
+    in_flight: usize,
+    /// Whether the current reply is a refusal, or may be incomplete.
+    is_spoiled: bool,
+    /// Whether the test has been told that the connection is gone.
+    is_broken: bool,
+    closed_by_test: Option<Time>,
+    closed_by_server: Option<Time>,
+}
+
+impl Link {
+    /// The time of the request for which the test has waited in vain.
+    fn abandoned(&self, now: Time) -> Option<Time> {
+        let end = self.closed_by_test.map_or(now, |closed| closed.min(now));
+        self.asked_at.filter(|at| *at + MIN_WAIT <= end)
+    }
+
+    fn failure(&self, at: Time) -> Failure {
+        Failure { at, write: self.write, kind: self.kind.clone() }
+    }
+}
+
+impl Contact {
+    /// Watches the traffic of a host from now on.
+    pub(super) fn watch(name: &NodeId, world: &mut World) -> Rc<RefCell<Self>> {
+        let contact = Rc::<RefCell<Self>>::default();
+        let (state, test) = (Rc::clone(&contact), name.clone());
+        world.watch_connections(move |now, connection, event| {
+            let mut state = state.borrow_mut();
+            state.is_made |= *event == ConnectionEvent::Established
+                && (connection.initiator == test) != (connection.acceptor == test);
+            if connection.initiator == test {
+                state.observe(now, connection, *event);
+            }
+        });
+        let (state, test) = (Rc::clone(&contact), name.clone());
+        world.watch_datagrams(move |now, datagram, event| {
+            let Self { is_made, links, writes, answers, failures, .. } = &mut *state.borrow_mut();
+            let link = Link { asked_at: Some(now), write: writes.len(), ..Link::default() };
+            match (event, datagram.src == test, datagram.dest == test) {
+                (_, false, false) | (_, true, true) | (DatagramEvent::Sent, false, _) => {}
+                (DatagramEvent::Sent, ..) => {
+                    links.insert(DATAGRAMS, link);
+                    writes.push((now, DATAGRAMS));
+                }
+                (DatagramEvent::Delivered, true, _) => *is_made = true,
+                (DatagramEvent::Delivered, ..) => {
+                    *is_made = true;
+                    answers.push(now);
+                    links.remove(&DATAGRAMS);
+                }
+                _ => failures.push(links.get(&DATAGRAMS).unwrap_or(&link).failure(now)),
+            }
+        });
+        let state = Rc::clone(&contact);
+        world.watch_payloads(move |payload| state.borrow_mut().observe_write(payload));
+        contact
+    }
+
+    /// A kill closes sockets as their program would.
+    pub(super) fn observe_fault(&mut self, now: Time) {
+        for link in self.links.values_mut().filter(|it| it.closed_by_server == Some(now)) {
+            link.is_spoiled = true;
+            self.failures.push(link.failure(now));
+        }
+    }
+
+    /// What has happened to all requests since `start`.
+    pub(super) fn requests(&self, start: Time, now: Time) -> Requests {
+        let abandoned = self.links.values().filter_map(|link| link.abandoned(now)).max();
+        match abandoned.max(self.failures.last().map(|it| it.at)).filter(|at| *at >= start) {
+            None => Requests::Answered,
+            failure if failure >= self.answers.last().copied() => Requests::LastFailed,
+            Some(_) => Requests::SomeFailed,
+        }
+    }
+
+    /// The requests that failed in a period or were overdue at its end, in no order.
+    pub(super) fn failures(&self, start: Time, end: Time) -> impl Iterator<Item = Failure> {
+        let abandoned =
+            self.links.values().filter(move |it| !it.is_broken && it.abandoned(end).is_some());
+        let abandoned =
+            abandoned.map(move |it| it.failure(it.closed_by_test.unwrap_or(end).min(end)));
+        let overdue =
+            self.waits.iter().filter(move |(since, it)| *since + MIN_WAIT <= end && end < it.at);
+        let overdue = overdue.map(move |(_, it)| Failure { at: end, ..it.clone() });
+        let all = self.failures.iter().cloned().chain(abandoned).chain(overdue);
+        all.filter(move |it| start < it.at && it.at <= end)
+    }
+
+    /// The exact time of what happened at about this time of the launcher, if anything did.
+    pub(super) fn nearest_event(&self, time: Time) -> Time {
+        let is_earlier = |at: &Time| *at + CLOCK_ERROR < time;
+        let write =
+            self.writes.get(self.writes.partition_point(|it| is_earlier(&it.0))).map(|it| it.0);
+        let answer = self.answers.get(self.answers.partition_point(is_earlier)).copied();
+        let closes = self.links.values().filter_map(|link| link.closed_by_test);
+        let events = self.failures.iter().map(|it| it.at).chain(closes).chain(write).chain(answer);
+        events.filter(|at| !is_earlier(at) && *at <= time + CLOCK_ERROR).max().unwrap_or(time)
+    }
+
+    /// Forgets the executions so far.
+    pub(super) fn clear(&mut self) {
+        *self = Self {
+            is_made: self.is_made,
+            writes: std::mem::take(&mut self.writes),
+            ..Self::default()
+        };
+    }
+
+    fn observe(&mut self, now: Time, connection: &Connection, event: ConnectionEvent) {
+        if event == ConnectionEvent::Opened {
+            let link = Link { asked_at: Some(now), write: self.writes.len(), ..Link::default() };
+            self.links.insert(connection.number, link);
+        }
+        let Some(link) = self.links.get_mut(&connection.number) else { return };
+        let mut has_failed = false;
+        if matches!(
+            event,
+            ConnectionEvent::Established | ConnectionEvent::Delivered { from: Side::Acceptor, .. }
+        ) {
+            self.waits.extend(link.abandoned(now).map(|since| (since, link.failure(now))));
+        }
+        match event {
+            ConnectionEvent::Established => link.asked_at = None,
+            ConnectionEvent::Delivered { from: Side::Acceptor, bytes } => {
+                link.in_flight = link.in_flight.saturating_sub(bytes as usize);
+                link.asked_at = (link.in_flight > 0).then_some(now);
+                has_failed = link.is_spoiled;
+                self.answers.extend((!has_failed).then_some(now));
+            }
+            ConnectionEvent::Closed { from: Side::Acceptor } => {
+                link.closed_by_server = Some(now);
+                has_failed =
+                    link.asked_at.is_some() && link.in_flight == 0 && link.closed_by_test.is_none();
+            }
+            ConnectionEvent::Closed { .. }
+            | ConnectionEvent::Reset { cause: ResetCause::Aborted(Side::Initiator) } => {
+                link.closed_by_test.get_or_insert(now);
+            }
+            ConnectionEvent::Reset { cause: ResetCause::Aborted(_) } => {
+                has_failed = link.asked_at.is_some() && link.closed_by_test.is_none();
+            }
+            ConnectionEvent::Refused
+            | ConnectionEvent::Reset { .. }
+            | ConnectionEvent::TimedOut { .. } => has_failed = true,
+            _ => {}
+        }
+        link.is_broken |= has_failed && !matches!(event, ConnectionEvent::Delivered { .. });
+        self.failures.extend(has_failed.then(|| link.failure(now)));
+    }
+
+    fn observe_write(&mut self, &Payload { time, connection, data, .. }: &Payload<'_>) {
+        let Some((number, from)) = connection else { return };
+        let Some(link) = self.links.get_mut(&number) else { return };
+        let head = &data[..data.len().min(REFUSAL_BYTES)];
+        if from == Side::Acceptor {
+            if link.asked_at.is_some() && link.in_flight == 0 && is_refusal(data) {
+                link.is_spoiled = true;
+                link.kind += &pattern(&String::from_utf8_lossy(head));
+            }
+            link.in_flight += data.len();
+            return;
+        }
+        if link.asked_at.is_none() {
+            let name = name::of(head, &Secrets::default());
+            (link.write, link.kind) = (self.writes.len(), name::pieces(&name).take(1).collect());
+        }
+        self.writes.push((time, number));
+        if link.closed_by_server.is_none() {
+            link.asked_at.get_or_insert(time);
+            link.is_spoiled = false;
+        } else if !is_encrypted(data) {
+            // TLS answers the end of a connection with a record of its own.
+            self.failures.push(link.failure(time));
+        }
+    }
+}
+
+/// Whether a reply begins as an error does in HTTP (5xx, 408 or 429), Redis, PostgreSQL or MySQL.
+fn is_refusal(reply: &[u8]) -> bool {
+    match reply.strip_prefix(b"HTTP/1.").and_then(|rest| rest.get(2..5)) {
+        Some(status) => matches!(status, [b'5', ..] | b"408" | b"429"),
+        None => matches!(
+            reply,
+            [b'-', b'A'..=b'Z', ..]
+                | [b'E', 0, 0, _, _, b'S', ..]
+                | [_, _, 0, _, 0xff, _, _, b'#', ..]
+        ),
+    }
+}

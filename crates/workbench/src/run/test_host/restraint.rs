@@ -1,0 +1,91 @@
+//! What a control run does to the test itself: holds it, or loses its requests.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use glomers_node::Time;
+use glomers_protocol::NodeId;
+use glomers_world::internal::{reset_connection, thaw};
+use glomers_world::{Partition, RuleId, World};
+
+use super::contact::{CLOCK_ERROR, DATAGRAMS};
+use crate::plan::Plan;
+use crate::plan::cluster_file::TEST;
+use crate::plan::service::TestRule;
+
+#[derive(Default)]
+pub(super) struct Restraint {
+    /// When the test stands still.
+    hold: Option<Range<Time>>,
+    /// The next end of that period.
+    pub(super) due: Option<Time>,
+    /// The indices of the writes that are still to be lost.
+    lost: Range<usize>,
+    has_lost: bool,
+    /// Datagrams have no connection to reset, so these links are cut.
+    links: Vec<(NodeId, NodeId)>,
+    cut: Option<RuleId>,
+}
+
+impl Restraint {
+    pub(super) fn new(plan: &Plan, origin: Time) -> Self {
+        let links = plan.nodes.iter().map(|node| (TEST.into(), node.clone())).collect();
+        let mut restraint = Self { links, ..Self::default() };
+        for rule in &plan.test_rules {
+            match *rule {
+                TestRule::Held(at, lasts) => {
+                    restraint.hold = Some(origin + at..origin + at + lasts);
+                    restraint.due = Some(origin + at);
+                }
+                TestRule::LosesWrite(index) => {
+                    restraint.lost = index as usize..(index as usize).saturating_add(1)
+                }
+                TestRule::StaysCutOff => restraint.lost.end = usize::MAX,
+                _ => {}
+            }
+        }
+        restraint
+    }
+
+    /// Call it after each turn, with the connection of each of the test's writes.
+    pub(super) fn act(&mut self, world: &mut World, write: impl Fn(usize) -> Option<u64>) {
+        while let Some(connection) = self.lost.clone().next().and_then(&write) {
+            (self.lost.start, self.has_lost) = (self.lost.start + 1, true);
+            if connection != DATAGRAMS {
+                reset_connection(world, connection);
+            } else if self.cut.is_none() {
+                self.cut = Some(world.install_rule(Partition::directed(self.links.clone())));
+            }
+        }
+        let Some(due) = self.due.take_if(|due| *due <= world.now()) else { return };
+        let Some((hold, host)) = self.hold.as_ref().zip(world.find(&TEST.into())) else { return };
+        if due < hold.end {
+            world.pause(host);
+            self.due = Some(hold.end);
+        } else {
+            thaw(world, host, hold.end.since(hold.start));
+        }
+    }
+
+    /// Ends the losses, if they have begun, because no execution is in progress anymore.
+    pub(super) fn reconnect(&mut self, world: &mut World) {
+        if self.has_lost {
+            self.lost = 0..0;
+        }
+        if let Some(rule) = self.cut.take() {
+            world.remove_rule(rule);
+        }
+    }
+
+    /// The time at which the test's own clock was this much before what it is `now`.
+    pub(super) fn before(&self, now: Time, offset: Duration) -> Time {
+        let hold =
+            self.hold.as_ref().filter(|it| it.end <= now && now + CLOCK_ERROR < it.end + offset);
+        let offset = offset + hold.map_or(Duration::ZERO, |it| it.end.since(it.start));
+        Time::ZERO + now.since(Time::ZERO).saturating_sub(offset)
+    }
+
+    pub(super) fn released_at(&self) -> Time {
+        self.hold.as_ref().map_or(Time::ZERO, |hold| hold.end)
+    }
+}
