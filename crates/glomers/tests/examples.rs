@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use crate::support::requirements::is_installed;
-use crate::support::{Ended, Sandbox, has_virtual_time};
+use crate::support::{Ended, Sandbox, compile, has_virtual_time};
 
 /// A project that `glomers new` has created from an example.
 struct Example {
@@ -47,10 +47,69 @@ impl Example {
 #[ignore = "needs PostgreSQL and Python"]
 fn the_service_credits_a_deposit_twice_unless_its_worker_uses_a_transaction() {
     let Some(service) = Example::new("service", "initdb", "psycopg2, pytest") else { return };
-    service.glomers("sweep").expect_code(1).expect_said(&["`test-failed`", "== 100"]);
+    service.glomers("sweep").expect_code(1).expect_said(&["is wrong", "== 100"]);
     let worker = include_str!("../projects/clusters/service/worker.py");
     service.sandbox.write("project/worker.py", worker.replace("with db.", "with db, db."));
     service.glomers("replay").expect_code(0);
+}
+
+/// The first listing below a heading of the guide to services.
+fn listing(heading: &str) -> String {
+    let guide = std::fs::read_to_string(concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../../docs/src/own-service.md"
+    ));
+    let guide = guide.expect("the page is there");
+    let section = guide.split(&format!("### {heading}\n")).nth(1).expect("it has the heading");
+    section.split("```").nth(1).expect("it has a listing").replacen("toml", "", 1)
+}
+
+#[test]
+#[ignore = "needs PostgreSQL, Redis and MariaDB"]
+fn the_databases_of_the_guide_serve_their_clients() {
+    for (heading, server, client, answer) in [
+        ("PostgreSQL", "initdb", "psql -h db -U app -c 'show server_encoding' app", "UTF8"),
+        ("Redis", "redis-server", "redis-cli -e -h redis ping", "PONG"),
+        ("MariaDB", "mariadbd", "mariadb -h db -u app -papp -e 'select user()' app", "app@"),
+    ] {
+        if has_virtual_time() && is_installed(server, "--version") {
+            let sandbox = Sandbox::new();
+            sandbox.write(
+                "db.toml",
+                format!("version = 4{}[test]\nrun = {client:?}", listing(heading)),
+            );
+            sandbox
+                .glomers("test db.toml --nemesis none --time-limit 0.1 --recovery-time 0")
+                .expect_code(0);
+            assert!(sandbox.read("node-logs/test.log").contains(answer), "{heading}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs Redis, Go and Python"]
+fn the_runners_of_the_guide_run_one_case_for_a_fault() {
+    const PYTHON: &str = "import socket\ndef test_idle(): pass\ndef test_ping():
+    link = socket.create_connection(('redis', 6379)); link.send(b'PING\\n'); assert link.recv(9)";
+    const GO: &str = r#"package a; import ("net"; "testing"); func TestIdle(t *testing.T) {}
+        func TestPing(t *testing.T) {
+            t.Log("dialing"); link, _ := net.Dial("tcp", "redis:6379"); link.Write([]byte("PING\n"))
+            if _, err := link.Read(make([]byte, 9)); err != nil { t.Fatal(err) }
+        }"#;
+    let needs = [("redis-server", "--version"), ("go", "version"), ("python3", "-cimport pytest")];
+    if !has_virtual_time() || !needs.iter().all(|it| is_installed(it.0, it.1)) {
+        return;
+    }
+    let sandbox = Sandbox::new();
+    sandbox.write("tests/test_a.py", PYTHON);
+    sandbox.write("a_test.go", GO);
+    compile(sandbox.path(), "go test -c -o app.test a_test.go");
+    for (heading, both) in [("pytest", "1 passed"), ("Go", "TestIdle")] {
+        sandbox.write("a.toml", format!("version = 4{}{}", listing("Redis"), listing(heading)));
+        let ended = sandbox.glomers("sweep a.toml --seed 0");
+        ended.expect_code(0).expect_said(&["1 of 2 cases: 1 interrupted", "reset by peer"]);
+        assert!(!sandbox.read("node-logs/test.log").contains(both), "{heading}");
+    }
 }
 
 #[test]

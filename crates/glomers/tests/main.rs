@@ -37,6 +37,7 @@ mod support;
 mod sweeps;
 mod system_folders;
 mod terminal;
+mod test_cases;
 mod tidy;
 mod timeline;
 mod verdicts;

@@ -114,7 +114,7 @@ fn an_excused_seed_is_stored_and_shown() {
     assert!(page.contains("no answer") && sandbox.store().join(link).is_file(), "{link}");
 }
 
-/// `blame.rs` has a table test of the rules. Only the suites need the longest outages here.
+/// Only the suites need the longest outages here.
 #[test]
 #[ignore = "takes long"]
 fn a_correct_service_passes_whatever_its_test_tolerates() {
@@ -122,14 +122,12 @@ fn a_correct_service_passes_whatever_its_test_tolerates() {
         ("suite", "", 50, "api 600 s, store 600 s"),
         ("exclusive", "", 12, "fails beside itself"),
         ("fragile", "", 12, "× exited with status 1: no answer"),
-        ("fragile suite", "allow-failure = true", 50, "no answer"),
+        ("fragile suite", "", 50, "no answer"),
         ("", "repeat = false", 12, "`repeat = false`"),
     ] {
         let Some(sandbox) = shop(traits, keys) else { return };
         sweep_of(&sandbox, seeds, "").expect_code(0).expect_said(&[said]);
     }
-    let Some(sandbox) = shop("fragile suite", "") else { return };
-    sweep_of(&sandbox, 12, "").expect_code(2).expect_said(&["`allow-failure = true`"]);
 }
 
 #[test]
@@ -149,7 +147,7 @@ fn shards_and_json_have_the_same_coverage() {
     let results: Value = ended.expect_code(0).stdout.parse().expect("it is JSON");
     let runs = &results["coverage"]["planned-runs"];
     let [tried, left, known] = ["tried", "left", "known"].map(|key| runs[key].as_u64().unwrap());
-    assert_eq!((tried, tried + left), (5, known), "{results}");
+    assert_eq!((tried, tried + left), (8, known), "{results}");
     let cells = |store: &str| {
         let page = std::fs::read_to_string(sandbox.path().join(store).join("sweep.html"));
         let page = page.expect("it is written");

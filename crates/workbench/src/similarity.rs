@@ -26,7 +26,7 @@ pub(crate) fn signature(message: &str) -> String {
         let word;
         (word, rest) =
             after.split_at(after.find(|it: char| !it.is_alphanumeric()).unwrap_or(after.len()));
-        let is_joined = !signature.is_empty() && matches!(before, "-" | "_" | "/");
+        let is_joined = !signature.is_empty() && before.chars().all(|it| "-_/".contains(it));
         let is_masked = match word.bytes().all(|byte| byte.is_ascii_digit()) {
             true if before == ":" => word.len() >= PORT_DIGITS || signature.ends_with('#'),
             true => is_joined || word.len() >= IDENTIFIER_DIGITS,

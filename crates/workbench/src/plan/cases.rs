@@ -54,6 +54,7 @@ pub(crate) enum Ground {
     MustPass,
     Open,
     AnswerDuringFault,
+    InVain,
     Continued,
     Hangs,
     MaybeLeftovers,
@@ -102,6 +103,11 @@ impl Ground {
                 Review,
                 "The case got an answer during the fault. Is that an honest error, or a wrong \
                  answer?",
+            ),
+            Self::InVain => (
+                Review,
+                "No request failed, and waiting for the recovery does not help. Is work lost, or \
+                 is that an honest error?",
             ),
             Self::Continued => (
                 Review,

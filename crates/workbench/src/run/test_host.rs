@@ -90,6 +90,7 @@ impl TestHost {
             healed_at: None,
             record: TestRecord::default(),
         };
+        host.contact.borrow_mut().skips_progress = plan.has_cases();
         let reports = Rc::clone(&host.reports);
         world.watch(move |message| {
             if message.end == MessageEnd::Delivered && *message.src == name {
@@ -198,7 +199,12 @@ impl TestHost {
     ) -> CaseRun {
         let contact = self.contact.borrow();
         let error = |failure: &Failure| hash(&format!("{} {}", result.case, failure.kind));
-        let mut failures: Vec<Failure> = contact.failures(start, end).collect();
+        let answers = &contact.answers[..contact.answers.partition_point(|at| *at <= end)];
+        let answers = &answers[answers.partition_point(|at| *at < start)..];
+        // A case that fails without any answer may be using a connection that has failed before.
+        let is_unanswered = result.ground != Ground::Passed && answers.last() <= Some(&start);
+        let since = if is_unanswered { execution.1 } else { start };
+        let mut failures: Vec<Failure> = contact.failures(since, end).collect();
         let errors = failures.iter().map(error).collect();
         failures.retain(|it| {
             self.disturbed_at.is_none_or(|at| at <= it.at)
@@ -207,9 +213,7 @@ impl TestHost {
         let times = failures.iter().map(|failure| failure.at);
         let failed_at = times.clone().max();
         let calm_since = self.healed_at.unwrap_or(Time::MAX).max(self.restraint.released_at());
-        let first_in_calm = times.filter(|at| *at >= calm_since).min();
-        let answers = &contact.answers[..contact.answers.partition_point(|at| *at <= end)];
-        let answers = &answers[answers.partition_point(|at| *at < start)..];
+        let first_in_calm = times.filter(|at| *at >= calm_since.max(start)).min();
         let next_write = |after: Time| {
             let index = contact.writes.partition_point(|(at, _)| *at < after);
             contact.writes.get(index).map_or(end, |(at, _)| end.min(*at))
@@ -222,7 +226,7 @@ impl TestHost {
             is_retried: false,
             requests: match failed_at {
                 None => Requests::Answered,
-                _ if failed_at >= answers.last().copied() => Requests::LastFailed,
+                _ if is_unanswered || failed_at >= answers.last().copied() => Requests::LastFailed,
                 _ => Requests::SomeFailed,
             },
             failed_write: failures.iter().min_by_key(|it| it.at).map(|it| it.write),

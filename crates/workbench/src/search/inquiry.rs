@@ -28,7 +28,9 @@ use crate::workloads::test_program::completion::Requests;
 use crate::workloads::test_program::execution;
 
 /// A test that is cut off may retry forever, so it gets only this much more time than it had taken.
-const OVERTIME: Duration = Duration::from_secs(30);
+const OVERTIME: Duration = Duration::from_secs(5);
+/// A suite may report its results only after its other cases have given up too.
+const OVERTIME_OF_SUITE: Duration = Duration::from_secs(60);
 
 type Run<'a> = &'a dyn Fn(&CheckedPlan) -> Result<Account, ExecuteError>;
 
@@ -172,8 +174,8 @@ impl Scene<'_> {
                 let cut = self.cut_off(self.writes_before(self.hold_start()?));
                 self.plan(faults, cut.into_iter().chain(self.hold(self.recovery)))
             }
-            Experiment::OnlyHeld => self.plan(&[], [self.hold(self.recovery)?]),
-            Experiment::OnlyDelayed => self.plan(&[], [self.hold(MIN_WAIT)?]),
+            Experiment::OnlyHeld => self.plan(&[], [self.delay(self.recovery)?]),
+            Experiment::OnlyDelayed => self.plan(&[], [self.delay(MIN_WAIT)?]),
             Experiment::NeverArrived => self.never_arrived()?,
             Experiment::OnlyInterrupted { has_arrived } => self.only_interrupted(has_arrived)?,
             Experiment::Restarted => {
@@ -210,10 +212,11 @@ impl Scene<'_> {
     }
 
     fn cut_off(&self, write: usize) -> [TestRule; 3] {
+        let overtime = if self.case.result.is_named() { OVERTIME_OF_SUITE } else { OVERTIME };
         let lengths =
             self.account.test.cases.iter().map(|it| it.end.saturating_sub(it.execution.1));
         let timeout =
-            (lengths.max().unwrap_or_default() + OVERTIME).min(self.replay.test_options().timeout);
+            (lengths.max().unwrap_or_default() + overtime).min(self.replay.test_options().timeout);
         [TestRule::LosesWrite(write as u64), TestRule::StaysCutOff, TestRule::Timeout(timeout)]
     }
 
@@ -237,6 +240,19 @@ impl Scene<'_> {
         let (start, healed) =
             (self.hold_start()?, self.faults.iter().map(|it| period(it).1).max()?);
         Some(TestRule::Held(start, healed.saturating_sub(start) + margin))
+    }
+
+    /// For a run without faults: holds the test from where the first fault met the case, until this
+    /// long after the case could go on.
+    fn delay(&self, margin: Duration) -> Option<TestRule> {
+        let (case, mut periods) = (&self.case, self.faults.iter().map(period));
+        let healed = periods.clone().map(|(_, end)| end).chain(case.failed_at).max()?;
+        let mut writes = self.account.test.writes.iter().copied();
+        let resumed = writes.find(|at| (healed..case.end).contains(at)).unwrap_or(healed);
+        let start = periods
+            .find(|(_, end)| case.start <= *end)
+            .map_or(case.start, |it| it.0.max(case.start));
+        Some(TestRule::Held(start + REACTION_TIME, resumed.saturating_sub(start) + margin))
     }
 
     /// The same faults, but the request that was in flight at the last one is held, and then lost.

@@ -216,7 +216,7 @@ fn mistakes_in_roles_have_a_line_and_a_column() {
         ("[server.b]", (4, 2), "write [host.NAME]"),
         ("[host.b]\nrun = 'b'\n[client]\nrun = 'c'", (6, 2), "roles that serve requests"),
         ("[client]\n[test]", (5, 2), "not both"),
-        ("[test]\nrun = 't'\nallow-failure = true", (6, 17), "needs a `check`"),
+        ("[test]\nrun = 't'\ncase = 't -k'", (6, 8), "{case} in it"),
         ("faults = ['kil']\n[test]\nrun = 't'", (4, 11), "Did you mean `kill`?"),
         ("[test]\nrun = 't'\nfaults = ['kill']", (6, 11), "can choose this host"),
     ] {

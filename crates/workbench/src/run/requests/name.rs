@@ -9,7 +9,9 @@ use super::{is_encrypted, without_lengths};
 const HEAD_BYTES: usize = 2_048;
 const MAX_WORDS: usize = 3;
 const MAX_WORD_BYTES: usize = 96;
-pub(crate) const ANY: &str = "*";
+/// A longer qualifier is generated, as where each case has a schema of its own.
+const MAX_SCHEMA_BYTES: usize = 30;
+const ANY: &str = "*";
 
 /// The name of a request, without its numbers, its quoted values and its credentials.
 pub(crate) fn of(data: &[u8], secrets: &Secrets) -> String {
@@ -31,7 +33,16 @@ pub(crate) fn of(data: &[u8], secrets: &Secrets) -> String {
     let is_binary = 4 * start.iter().filter(|byte| !byte.is_ascii()).count() > start.len();
     let text = String::from_utf8_lossy(&head);
     match route(&text).or_else(|| first_words(&text)).filter(|_| !is_binary) {
-        Some(name) => keep_parts(&name, |part| !part.bytes().all(|byte| byte.is_ascii_digit())),
+        Some(name) => {
+            // A number tells prepared statements apart, but not keys.
+            let is_number = |text: &str| text.parse::<u128>().is_ok();
+            keep_parts(&name, |part| {
+                let is_schema =
+                    part.len() > MAX_SCHEMA_BYTES && name.contains(&format!(" {part}."));
+                !is_number(part) && name.starts_with(part)
+                    || !is_schema && !part.split('_').any(is_number)
+            })
+        }
         None => format!("data {}B", data.len()),
     }
 }

@@ -29,6 +29,8 @@ const REFUSAL_BYTES: usize = 256;
 pub(super) struct Contact {
     /// Whether a connection or a datagram has linked the test to another host.
     pub(super) is_made: bool,
+    /// Whether a refusal may follow other messages of its reply, as since revision 6.
+    pub(super) skips_progress: bool,
     /// The connections that the test has opened, by number.
     links: BTreeMap<u64, Link>,
     /// The time and the connection of each write of the test, in the whole run.
@@ -56,6 +58,7 @@ struct Link {
     asked_at: Option<Time>,
     write: usize,
     kind: String,
+    refusal: String,
     /// The bytes of a reply that have not arrived.
     in_flight: usize,
     /// Whether the current reply is a refusal, or may be incomplete.
@@ -119,6 +122,7 @@ impl Contact {
     pub(super) fn observe_fault(&mut self, now: Time) {
         for link in self.links.values_mut().filter(|it| it.closed_by_server == Some(now)) {
             link.is_spoiled = true;
+            link.refusal.clear();
             self.failures.push(link.failure(now));
         }
     }
@@ -161,6 +165,7 @@ impl Contact {
     pub(super) fn clear(&mut self) {
         *self = Self {
             is_made: self.is_made,
+            skips_progress: self.skips_progress,
             writes: std::mem::take(&mut self.writes),
             ..Self::default()
         };
@@ -184,8 +189,12 @@ impl Contact {
             ConnectionEvent::Delivered { from: Side::Acceptor, bytes } => {
                 link.in_flight = link.in_flight.saturating_sub(bytes as usize);
                 link.asked_at = (link.in_flight > 0).then_some(now);
-                has_failed = link.is_spoiled;
-                self.answers.extend((!has_failed).then_some(now));
+                if link.is_spoiled {
+                    let kind = format!("{} {}", link.kind, link.refusal);
+                    self.failures.push(Failure { kind, ..link.failure(now) });
+                } else {
+                    self.answers.push(now);
+                }
             }
             ConnectionEvent::Closed { from: Side::Acceptor } => {
                 link.closed_by_server = Some(now);
@@ -204,20 +213,26 @@ impl Contact {
             | ConnectionEvent::TimedOut { .. } => has_failed = true,
             _ => {}
         }
-        link.is_broken |= has_failed && !matches!(event, ConnectionEvent::Delivered { .. });
+        link.is_broken |= has_failed;
         self.failures.extend(has_failed.then(|| link.failure(now)));
     }
 
     fn observe_write(&mut self, &Payload { time, connection, data, .. }: &Payload<'_>) {
         let Some((number, from)) = connection else { return };
         let Some(link) = self.links.get_mut(&number) else { return };
+        let bytes = data.len();
+        let data = if self.skips_progress && from == Side::Acceptor {
+            without_progress(data)
+        } else {
+            data
+        };
         let head = &data[..data.len().min(REFUSAL_BYTES)];
         if from == Side::Acceptor {
             if link.asked_at.is_some() && link.in_flight == 0 && is_refusal(data) {
                 link.is_spoiled = true;
-                link.kind += &pattern(&String::from_utf8_lossy(head));
+                link.refusal = pattern(&String::from_utf8_lossy(head));
             }
-            link.in_flight += data.len();
+            link.in_flight += bytes;
             return;
         }
         if link.asked_at.is_none() {
@@ -233,6 +248,16 @@ impl Contact {
             self.failures.push(link.failure(time));
         }
     }
+}
+
+/// A reply without the messages in which PostgreSQL reports the steps that have succeeded.
+fn without_progress(mut reply: &[u8]) -> &[u8] {
+    while let [b'1' | b'2' | b'n' | b't' | b'C' | b'D' | b'N' | b'R' | b'T', 0, 0, high, low, ..] =
+        *reply
+    {
+        reply = reply.get(1 + usize::from(u16::from_be_bytes([high, low]))..).unwrap_or_default();
+    }
+    reply
 }
 
 /// Whether a reply begins as an error does in HTTP (5xx, 408 or 429), Redis, PostgreSQL or MySQL.

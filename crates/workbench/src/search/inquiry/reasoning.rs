@@ -107,9 +107,10 @@ pub(super) fn decide<L: Laboratory>(lab: &mut L) -> Result<Ground, L::Error> {
         _ if case.is_final => after_recovery(case, lab)?,
         _ => under_faults(case, lab)?,
     };
-    Ok(if ground.fate() != Fate::Wrong {
+    let is_wrong = ground.fate() == Fate::Wrong;
+    Ok(if !is_wrong && ground != Ground::Delayed {
         ground
-    } else if case.follows_trouble && !case.is_final {
+    } else if is_wrong && case.follows_trouble && !case.is_final {
         Ground::MaybeLeftovers
     } else if lab.reaction(WithoutFaults)? == Passes {
         ground
@@ -154,6 +155,7 @@ fn under_faults<L: Laboratory>(case: Situation, lab: &mut L) -> Result<Ground, L
         Situation { hangs: true, .. } => Ground::Hangs,
         Situation { has_failed_request: true, .. } => Ground::Continued,
         Situation { follows_trouble: true, .. } => Ground::MaybeLeftovers,
+        Situation { has_slept: true, .. } => Ground::InVain,
         _ => Ground::AnswerDuringFault,
     };
     if case.cause == Cause::Stall && !case.has_failed_request {
@@ -166,7 +168,7 @@ fn under_faults<L: Laboratory>(case: Situation, lab: &mut L) -> Result<Ground, L
         // A case without a deadline has merely avoided the answer that it had received.
         return Ok(if case.has_slept || case.has_failed_request { Ground::Late } else { doubt });
     }
-    if lab.reaction(OnlyHeld)? != Passes {
+    if matches!(lab.reaction(OnlyHeld)?, Same | Similar) {
         let is_delayed = matches!(lab.reaction(OnlyDelayed)?, Same | Similar);
         return Ok(if is_delayed { Ground::Delayed } else { Ground::TimeSensitive });
     }

@@ -177,16 +177,21 @@ fn takes_part(strategy: &Strategy, setup: &Setup) -> Result<(), Reason> {
     (strategy.applies)(setup)
 }
 
-/// One period of a weighted round robin. In a round, each member gets one of the first seeds, and
-/// its other turns are spread evenly. A member that has run all its trials waits for the others.
+/// One period of a weighted round robin. In a round, the turns of each member are spread evenly.
+/// A member that has run all its trials waits for the others.
 fn deal(members: &mut [Member]) -> Vec<(usize, usize)> {
     /// A long plan gets a larger share, so that it does not take more rounds than this.
     const MAX_ROUNDS: usize = 3;
     const ROUND_LENGTH: usize = 1 << 16;
+    let is_long = members.iter().any(|it| it.trials.len() > it.strategy.weight);
     let mut round = Vec::new();
     for (index, Member { strategy, trials, .. }) in members.iter().enumerate() {
         let weight = strategy.weight.max(trials.len().div_ceil(MAX_ROUNDS));
-        round.extend((0..weight).map(|turn| (turn * ROUND_LENGTH / weight, index)));
+        // A random seed costs as much as several of the likeliest faults.
+        let delay = if is_long && trials.is_empty() { ROUND_LENGTH / 2 } else { 0 };
+        round.extend(
+            (0..weight).map(|turn| (delay + turn * (ROUND_LENGTH - delay) / weight, index)),
+        );
     }
     round.compact_sort_by_key(|slot| *slot);
     let mut period = Vec::new();

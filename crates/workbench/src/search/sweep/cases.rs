@@ -145,8 +145,10 @@ impl CaseTable {
         for result in results {
             let mut worst = BTreeMap::new();
             for case in result.cases.iter().filter(|case| counts(result, case)) {
-                let fate = worst.entry(&case.case).or_insert(Fate::Survived);
-                *fate = case.ground.fate().min(*fate);
+                if case.ground != Ground::Overlap {
+                    let fate = worst.entry(&case.case).or_insert(Fate::Survived);
+                    *fate = case.ground.fate().min(*fate);
+                }
                 if let Some(key) = case.row() {
                     groups.entry(key).or_default().push((result, case));
                 }

@@ -162,7 +162,9 @@ impl fmt::Display for PlanCoverage<'_> {
             "overlap",
             &match (self.overlapping_seeds, self.no_overlap) {
                 (0, Some(reason)) => format!("none, because {reason}"),
-                (seeds, Some(reason)) => format!("{}; in others, {reason}", count(seeds, "seed")),
+                (seeds, Some(_)) => {
+                    format!("{}; the test fails beside itself", count(seeds, "seed"))
+                }
                 (seeds, None) => count(seeds, "seed"),
             },
         )?;

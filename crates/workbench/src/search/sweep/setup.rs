@@ -115,8 +115,17 @@ impl Setup {
             Action::Command { .. } if limits.swarm.faults => {
                 plan.nemesis_interval = COMMAND_INTERVAL;
             }
-            Action::Overlap(_) if limits.swarm.latency => {
-                plan.latency.distribution = LatencyDistribution::Uniform;
+            Action::Overlap(count) => {
+                if limits.swarm.latency {
+                    plan.latency.distribution = LatencyDistribution::Uniform;
+                }
+                // The cases of a suite meet each other often enough in one round.
+                if let Some(survey) =
+                    self.survey().ok().filter(|it| it.has_clash || it.cases.len() > 1)
+                {
+                    plan.operations.iter_mut().for_each(|all| all.truncate(count));
+                    plan.test_rules.extend(survey.has_clash.then_some(TestRule::Probe));
+                }
             }
             Action::LoseReply | Action::LoseRequest | Action::LateReply
                 if self.is_of_library(trial) =>

@@ -130,7 +130,10 @@ impl Printed {
                 span_us: case.span_us,
             })
         };
-        self.cases.iter().enumerate().filter_map(report).collect()
+        let mut reports: Vec<_> = self.cases.iter().enumerate().filter_map(report).collect();
+        // Mocha reports a case again for each further error.
+        reports.dedup_by(|later, first| later.name == first.name && first.failure.is_some());
+        reports
     }
 }
 

@@ -51,7 +51,7 @@ fn each_ground_follows_from_its_experiments() {
     check(polling, &[held, patient, never, (HeldAndCutOff, Different), calm], Ground::Lasting);
     check(answered, &[held, patient, never, (HeldAndCutOff, Same)], Ground::AnswerDuringFault);
     check(answered, &[(Held, Passes)], Ground::AnswerDuringFault);
-    check(answered, &[held, (OnlyHeld, Same), (OnlyDelayed, Same)], Ground::Delayed);
+    check(answered, &[held, (OnlyHeld, Same), (OnlyDelayed, Same), calm], Ground::Delayed);
     check(answered, &[held, (OnlyHeld, Same), (OnlyDelayed, Passes)], Ground::TimeSensitive);
     check(answered, &[held, patient, twice, (WithoutFaults, Same)], Ground::Flaky);
     check(last, &[(BEFORE, Same), (Restarted, Same)], Ground::Leftovers);

@@ -138,7 +138,9 @@ fn every_plan_respects_the_options() {
 fn each_strategy_gets_one_of_the_first_seeds_and_its_share_of_the_rest() {
     for case in 0..150 {
         let Campaign { members, period, .. } = any_campaign(case);
-        assert!(period.iter().map(|it| it.0).take(members.len()).eq(0..members.len()));
+        let is_long = members.iter().any(|it| it.trials.len() > it.strategy.weight);
+        let first = (0..members.len()).filter(|&it| !is_long || !members[it].trials.is_empty());
+        assert!(first.zip(&period).all(|(member, turn)| member == turn.0), "case {case}");
         let rounds = members.iter().map(|it| it.trials.len().div_ceil(it.strategy.weight));
         let rounds = rounds.fold(1, usize::max);
         for (index, Member { strategy, trials, .. }) in members.iter().enumerate() {
@@ -157,7 +159,7 @@ fn the_stated_number_of_seeds_runs_every_trial_once() {
     let index = |seed| Some(campaign.seed(seed).ok()?.service?.trial?.index);
     let mut indices: Vec<_> = (0..campaign.seeds_needed()).filter_map(index).collect();
     indices.sort_unstable();
-    assert_eq!(indices, Vec::from_iter(0..12 * 3 + 10 + 3 + 6));
+    assert_eq!(indices, Vec::from_iter(0..12 * 4 + 10 + 3 + 6));
 }
 
 #[test]

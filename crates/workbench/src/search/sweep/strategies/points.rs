@@ -5,7 +5,8 @@ use glomers_protocol::NodeId;
 
 use super::Strategy;
 use crate::plan::PlannedHost;
-use crate::plan::service::{Context, PointKind, Survey};
+use crate::plan::cluster_file::TEST;
+use crate::plan::service::{Context, PointKind, Survey, TestRule};
 use crate::run::requests::MIN_WAIT;
 use crate::search::sweep::setup::{Reason, Setup, require};
 use crate::search::trial::{Action, Trial};
@@ -21,6 +22,9 @@ pub(super) const STRATEGY: Strategy = Strategy {
     plan: |turn| turn.next_trial(),
 };
 
+/// The order of the faults at one point, on the scale of the penalties for points.
+const RANKS: [usize; 8] = [0, 0, 1, 4, 8, 10, 12, 12];
+
 fn applies(setup: &Setup) -> Result<(), Reason> {
     let survey = setup.survey()?;
     require(!survey.points.is_empty(), "the hosts exchange no requests")?;
@@ -30,6 +34,13 @@ fn applies(setup: &Setup) -> Result<(), Reason> {
 /// Requests that cause a sync come first, since they change something, and routine ones last.
 fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
     let hosts = setup.base.hosts();
+    let requests = || survey.points.iter().filter(|it| it.kind != PointKind::Sync);
+    let calls =
+        |src: &NodeId, dest: &NodeId| requests().any(|it| (&it.src, &it.dest) == (src, dest));
+    let test = NodeId::from(TEST);
+    let has_application = requests().any(|it| it.src != test);
+    let is_fragile =
+        setup.base.test_rules.contains(&TestRule::Fragile) && !setup.base.test_options().has_check;
     let mut ranked = Vec::new();
     for point in &survey.points {
         let find = |name: &NodeId| hosts.iter().find(|host| host.name == *name);
@@ -73,7 +84,13 @@ fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
         // Other cases may assert what the first one does not, so they get the likeliest faults too.
         let count = if repetition == 0 { actions.len() } else { 3 };
         for (rank, (action, _)) in actions.into_iter().enumerate().take(count).filter(|it| it.1.1) {
-            ranked.push((2 * rank + penalty, Trial::new(action, Some(point), survey.duration)));
+            // A test that does not retry ends at once if its own request to the application fails.
+            let ends_test = match action {
+                Action::KillSender | Action::Deploy => calls(&test, &point.src),
+                _ => is_own && has_application,
+            };
+            let penalty = penalty + if ends_test && is_fragile { 8 } else { 0 };
+            ranked.push((RANKS[rank] + penalty, Trial::new(action, Some(point), survey.duration)));
         }
     }
     ranked.compact_sort_by_key(|(rank, _)| *rank);

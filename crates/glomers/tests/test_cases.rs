@@ -1,0 +1,147 @@
+//! A sweep judges each case of an ordinary suite, and the user decides the rest once.
+
+use std::fs;
+
+use serde_json::Value;
+
+use crate::support::{Ended, Sandbox, compile, has_virtual_time};
+
+const API: &str = "[host.api]\nrun = './bank api'\nready.port = 7000";
+const MAILER: &str = "[host.mailer]\nrun = './bank mailer'";
+
+fn build(sandbox: &Sandbox, traits: &str) {
+    sandbox.write("shop.h", include_str!("nodes/shop.h"));
+    sandbox.write("bank.c", format!("#define TRAITS {traits:?}\n{}", include_str!("nodes/bank.c")));
+    compile(sandbox.path(), "cc -w -o bank bank.c");
+}
+
+/// `bank.c` with these traits and cases. `keys` follow those of the test.
+fn bank(traits: &str, cases: &str, keys: &str) -> Option<Sandbox> {
+    let sandbox = has_virtual_time().then(Sandbox::new)?;
+    build(&sandbox, traits);
+    let store = "[host.store]\nrun = './bank store'\nready.port = 7000";
+    sandbox.write(
+        "bank.toml",
+        format!("version = 4\n{store}\n[test]\nrun = './bank {cases}'\n{keys}"),
+    );
+    Some(sandbox)
+}
+
+fn sweep(sandbox: &Sandbox, seeds: u64, options: &str) -> Ended {
+    sandbox.glomers(format!("sweep bank.toml --strategy points --seeds 0..{seeds} {options}"))
+}
+
+#[test]
+fn honest_errors_interrupt_cases_and_an_expected_error_hides_no_bug() {
+    let keys = format!("case = './bank {{case}}'\n{API}");
+    let Some(sandbox) = bank("", "deposit balance", &keys) else { return };
+    let ended = sweep(&sandbox, 6, "--format json");
+    let results: Value = ended
+        .expect_code(0)
+        .expect_noted(&["No case survived"])
+        .stdout
+        .parse()
+        .expect("it is JSON");
+    assert!(results["cases"][0]["interrupted"].as_u64() > Some(1), "{results}");
+
+    build(&sandbox, "retries-resets");
+    let ended = sweep(&sandbox, 6, "-x --format junit");
+    ended.expect_code(1).expect_noted(&["Row 1 is wrong", "lost reply, at api → store \"add\""]);
+    ended.expect_said(&["<testcase name=\"deposit\"", "message=\"got 102, not 101\""]);
+    assert!(!sandbox.read("node-logs/test.log").contains("balance"), "only one case has run");
+    sandbox.glomers("replay").expect_code(1);
+    sandbox.glomers("accept").expect_code(0);
+    sweep(&sandbox, 1, "").expect_code(1);
+    sandbox.glomers("accept 1").expect_code(0);
+    sweep(&sandbox, 1, "").expect_code(0);
+}
+
+#[test]
+fn an_accepted_error_hides_no_other_answer() {
+    let Some(sandbox) = bank("apologizes", "deposit", API) else { return };
+    sweep(&sandbox, 2, "--store other")
+        .expect_code(2)
+        .expect_said(&["Row 1 needs review", "got 7,"]);
+    sandbox.glomers("accept").expect_code(254).expect_noted(&["has no rows"]);
+    sandbox.glomers("accept 2 --store other").expect_code(254).expect_noted(&["no row 2"]);
+    for _ in 0..2 {
+        sandbox.glomers("accept --store other").expect_code(0);
+    }
+    let file =
+        fs::read_to_string(sandbox.path().join("bank.accepted.toml")).expect("it is written");
+    assert_eq!(file.matches("message = \"got 7, not 101\"").count(), 1, "{file}");
+    sweep(&sandbox, 2, "").expect_code(0).expect_said(&["2 accepted"]);
+    sandbox.glomers("replay").expect_code(0);
+
+    build(&sandbox, "guesses");
+    sweep(&sandbox, 2, "--out shard").expect_code(2);
+    sandbox.glomers("merge shard").expect_code(2).expect_said(&["got 100, not 101"]);
+    sandbox.glomers("accept").expect_said(&["got 100, not 101"]);
+}
+
+#[test]
+#[ignore = "takes long"]
+fn late_work_is_no_bug_but_lost_work_is() {
+    let Some(sandbox) = bank("", "letter", MAILER) else { return };
+    sweep(&sandbox, 4, "").expect_code(0).expect_said(&["no letter"]);
+    build(&sandbox, "hasty");
+    sweep(&sandbox, 60, "").expect_code(1).expect_said(&["is wrong", "no letter"]);
+    assert!(sandbox.read("sweep.html").contains("<small>kill in the next wait, at mailer"));
+}
+
+#[test]
+fn leftovers_are_no_bug_and_a_clash_needs_review_once() {
+    let Some(sandbox) = bank("", "session", API) else { return };
+    sweep(&sandbox, 2, "").expect_code(0).expect_said(&["the session exists"]);
+    let plain = || sandbox.glomers("sweep bank.toml --seeds 0..3");
+    plain().expect_code(2).expect_said(&["2 concurrent executions"]);
+    sandbox.glomers("accept").expect_code(0);
+    plain().expect_code(0);
+}
+
+#[test]
+#[ignore = "takes long"]
+fn each_bug_is_found_by_the_fault_that_it_needs() {
+    let check = format!("check = './bank audit'\nallow-failure = true\n{API}");
+    for (traits, keys, strategy, fault) in [
+        ("retries-timeouts", API, "points", "late reply"),
+        ("leaks", API, "outages", "store down under load"),
+        ("flushes", &check, "points", "deploy, at api"),
+    ] {
+        let Some(sandbox) = bank(traits, "deposit", keys) else { return };
+        let ended =
+            sandbox.glomers(format!("sweep bank.toml -x --seeds 0..30 --strategy {strategy}"));
+        ended.expect_code(1).expect_said(&[fault]);
+        let hash =
+            || sandbox.read("run.json").parse::<Value>().expect("it is JSON")["trace_hash"].clone();
+        let recorded = hash();
+        sandbox.glomers("replay").expect_code(1);
+        assert!(recorded.is_string() && hash() == recorded, "{traits}");
+    }
+}
+
+#[test]
+fn a_deploy_kills_a_server_only_after_its_grace_period() {
+    for (traits, restart) in [("", "[1.0"), ("ignores-sigterm", "[3.0")] {
+        let Some(sandbox) = bank(traits, "balance", &format!("allow-failure = true\n{API}")) else {
+            return;
+        };
+        sandbox.write("faults.txt", "at 1s for 2s deploy api");
+        sandbox.glomers("test bank.toml --seed 0 --nemesis-script faults.txt").expect_code(0);
+        let log = sandbox.read("node-logs/api.log");
+        let starts = Vec::from_iter(log.lines().filter(|line| line.ends_with("] listening")));
+        assert!(starts.len() == 2 && starts[1].replace(' ', "").starts_with(restart), "{log}");
+    }
+}
+
+#[test]
+fn stale_or_unreadable_results_are_reported() {
+    let Some(sandbox) = has_virtual_time().then(Sandbox::new) else { return };
+    sandbox.write("junit.xml", "<testsuite><testcase name='old'/></testsuite>");
+    for (run, problem) in [("true", "wrote no test case"), ("cp a.toml junit.xml", "can't be read")]
+    {
+        let test = format!("[test]\nrun = '{run}'\nresults = 'junit.xml'\ndirectory = '.'");
+        sandbox.write("a.toml", format!("version = 4\n[host.a]\nrun = 'sleep 99'\n{test}"));
+        sandbox.glomers("sweep a.toml").expect_code(2).expect_said(&[problem]);
+    }
+}
