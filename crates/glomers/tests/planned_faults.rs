@@ -33,7 +33,10 @@ fn sweep_of(sandbox: &Sandbox, seeds: u64, options: &str) -> Ended {
 #[test]
 fn a_lost_reply_is_found_shrunk_and_kept() {
     let Some(sandbox) = shop("charges-twice", "") else { return };
-    sweep(&sandbox, "").expect_code(1).expect_said(&["overcharged", "at api-1 → store \"add\""]);
+    sandbox
+        .glomers("sweep shop.toml --strategy points --seed 2")
+        .expect_code(1)
+        .expect_said(&["overcharged", "at api-1 → store \"add\""]);
     sandbox.glomers("shrink").expect_code(1).expect_said(&["1 fault"]);
     sandbox.glomers("keep").expect_code(0);
     sandbox.glomers("replay regressions").expect_code(1);
@@ -50,7 +53,7 @@ fn a_service_must_recover_from_an_outage_that_its_test_does_not_survive() {
     let Some(sandbox) = shop("never-recovers", "") else { return };
     sweep(&sandbox, "--strategy outages")
         .expect_code(1)
-        .expect_said(&["try later", "store down for 70 s"]);
+        .expect_said(&["try later", "store down under load for 70 s"]);
 }
 
 #[test]

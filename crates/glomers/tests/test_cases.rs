@@ -85,8 +85,7 @@ fn late_work_is_no_bug_but_lost_work_is() {
     let Some(sandbox) = bank("", "letter", MAILER) else { return };
     sweep(&sandbox, 4, "").expect_code(0).expect_said(&["no letter"]);
     build(&sandbox, "hasty");
-    sweep(&sandbox, 60, "").expect_code(1).expect_said(&["is wrong", "no letter"]);
-    assert!(sandbox.read("sweep.html").contains("<small>kill in the next wait, at mailer"));
+    sweep(&sandbox, 8, "-x").expect_code(1).expect_said(&["is wrong", "no letter"]);
 }
 
 #[test]
@@ -103,14 +102,16 @@ fn leftovers_are_no_bug_and_a_clash_needs_review_once() {
 #[ignore = "takes long"]
 fn each_bug_is_found_by_the_fault_that_it_needs() {
     let check = format!("check = './bank audit'\nallow-failure = true\n{API}");
+    let volatile = format!("{API}\nvolatile = true");
     for (traits, keys, strategy, fault) in [
         ("retries-timeouts", API, "points", "late reply"),
         ("leaks", API, "outages", "store down under load"),
         ("flushes", &check, "points", "deploy, at api"),
+        ("defers", &*volatile, "points", "kill in the next wait"),
     ] {
         let Some(sandbox) = bank(traits, "deposit", keys) else { return };
         let ended =
-            sandbox.glomers(format!("sweep bank.toml -x --seeds 0..30 --strategy {strategy}"));
+            sandbox.glomers(format!("sweep bank.toml -x --seeds 0..60 --strategy {strategy}"));
         ended.expect_code(1).expect_said(&[fault]);
         let hash =
             || sandbox.read("run.json").parse::<Value>().expect("it is JSON")["trace_hash"].clone();

@@ -17,6 +17,7 @@ static void flush_and_exit(int signal) {
 static long forward(char *request) {
     static int leaked;
     if (is(request, "overdraw") || leaked == SLOTS) return REFUSED;
+    if (has("defers") && *request == 'a') return strcpy(current, request), OK + 1;
     time_t start = time(0);
     long result = ask("store", "%s", strcpy(current, request));
     const char *retry = time(0) - start > 5 ? "retries-timeouts" : "retries-resets";
@@ -37,6 +38,7 @@ static void api(void) {
         if (!receive(fd, line)) continue;
         long reply = forward(line);
         dprintf(fd, reply != REFUSED ? "%ld\n" : *line == 'o' ? "-LIMIT\n" : "-DOWN\n", reply);
+        if (*current) nap(1500), insist("store", "put%s", current + 3), *current = 0;
     }
 }
 
@@ -67,6 +69,7 @@ static void deposit(void) {
     long id = fresh_id();
     fprintf(fopen("deposits", "a"), "%ld\n", id);
     expect(OK + 1, "add %ld;\n", id);
+    if (has("defers")) sleep(2), expect(OK + 1, "get %ld;\n", id);
     expect(REFUSED, "overdraw\n", 0);
 }
 

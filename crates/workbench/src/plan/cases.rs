@@ -207,7 +207,7 @@ pub struct CaseReport {
     /// The message with which it has failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
-    /// In Go, all that it has logged, each entry after its position. Errors look like other entries.
+    /// In Go, all that it has logged, each entry with its position. Errors are not marked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub entries: Vec<String>,
     /// Its earliest start and its latest end, in microseconds since the start of the execution.

@@ -218,6 +218,7 @@ impl TestHost {
             let index = contact.writes.partition_point(|(at, _)| *at < after);
             contact.writes.get(index).map_or(end, |(at, _)| end.min(*at))
         };
+        let last_sleep = answers.iter().copied().rfind(|at| *at + MIN_WAIT <= next_write(*at));
         CaseRun {
             execution: (execution.0, execution.1.since(self.origin)),
             start: start.since(self.origin),
@@ -231,12 +232,10 @@ impl TestHost {
             },
             failed_write: failures.iter().min_by_key(|it| it.at).map(|it| it.write),
             failed_at: failed_at.map(|at| at.since(self.origin)),
-            has_gone_on: failed_at
-                .zip(answers.last())
-                .is_some_and(|(at, last)| at + TEARDOWN < *last),
+            has_gone_on: failed_at.is_some_and(|at| at + TEARDOWN < end && Some(at) <= last_sleep),
             is_refused: first_in_calm.is_some_and(|at| Some(at + PERSISTENT) <= failed_at),
             hangs: false,
-            has_slept: answers.iter().any(|at| *at + MIN_WAIT <= next_write(*at)),
+            has_slept: last_sleep.is_some(),
             errors,
             result,
         }

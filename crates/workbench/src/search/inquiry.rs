@@ -289,7 +289,7 @@ impl Scene<'_> {
         Some(self.plan(&faults, []))
     }
 
-    /// No server has a fault, but the test loses the request at which its trouble began, or the next.
+    /// No server has a fault, but the test loses the request where its trouble began, or the next.
     fn only_interrupted(&self, has_arrived: bool) -> Option<Plan> {
         let is_same_execution = |it: &&CaseRun| it.execution == self.case.execution;
         let trouble = self.trouble().find(is_same_execution).or_else(|| self.trouble().next())?;

@@ -61,8 +61,8 @@ impl Tasks {
         self.running.iter().map(Execution::time_left).min()
     }
 
-    /// Reports the tasks that have ended, and starts the requested ones. Returns whether the servers
-    /// are asked to terminate.
+    /// Reports the tasks that have ended, and starts the requested ones. Returns whether the
+    /// servers are asked to terminate.
     pub(super) fn advance(&mut self, has_signal: bool) -> io::Result<bool> {
         let mut must_terminate = false;
         for mut execution in std::mem::take(&mut self.running) {

@@ -43,6 +43,10 @@ pub(crate) fn of(data: &[u8], secrets: &Secrets) -> String {
                     || !is_schema && !part.split('_').any(is_number)
             })
         }
+        // The size of a number says nothing.
+        None if head.iter().all(|it| it.is_ascii_graphic() || it.is_ascii_whitespace()) => {
+            "data".to_owned()
+        }
         None => format!("data {}B", data.len()),
     }
 }
@@ -125,7 +129,8 @@ mod tests {
             (b"B\0\0\0x\0stmtcache_3f9a\0\0\x01", "stmtcache_3f9a"),
             (b"\0\0\0\x08\x04\xd2\x16\x2f", "negotiate encryption"),
             (b"\x17\x03\x03\0\x0cby pure luck", "encrypted 17B"),
-            (b"1234\n", "data 5B"),
+            (b"1234\n", "data"),
+            (b"\0\x01", "data 2B"),
         ] {
             assert_eq!(of(data, &Secrets::default()), expected);
         }

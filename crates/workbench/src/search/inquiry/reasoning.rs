@@ -92,7 +92,7 @@ pub(super) trait Laboratory {
 pub(super) fn decide<L: Laboratory>(lab: &mut L) -> Result<Ground, L::Error> {
     let case = lab.situation();
     if let Some(ground) = case.earlier_ruling {
-        let may_be_late = case.has_slept && matches!(ground, Ground::Arrival | Ground::Lasting);
+        let may_be_late = matches!(ground, Ground::Arrival | Ground::Lasting);
         if may_be_late {
             lab.drop_later_faults()?;
         }

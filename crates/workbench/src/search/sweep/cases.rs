@@ -203,9 +203,9 @@ impl CaseTable {
         let cases = count(self.tallies.len() as u64, "case");
         let mut text = format!("Faults reached {tried} of {cases}: {}.\n", all.counts());
         if all.worst()?.validity() == Validity::Valid && all.seeds[Fate::Survived as usize] == 0 {
-            text += "No case survived a fault, so this shows little more than that errors are reported, \
-                and that the service recovers. To test what a fault leaves behind, retry \
-                requests in the test, or add a `check`.\n";
+            text += "No case survived a fault, so this shows little more than that errors are \
+                reported, and that the service recovers. To test what a fault leaves behind, \
+                retry requests in the test, or add a `check`.\n";
         }
         Some(text + "\n")
     }

@@ -5,14 +5,13 @@ use std::sync::Arc;
 
 use glomers_world::LatencyDistribution;
 
-use super::cases;
 use super::coverage::ServiceResult;
 use super::probe::survey::{fails_beside_itself, may_clash};
 use super::promise::is_consensus;
 use super::setup::Setup;
 use super::strategies::{OVERLAP, Strategy};
 use super::turn::fault_name;
-use super::{Behavior, SeedResult, Verdict};
+use super::{Behavior, SeedResult, Verdict, cases};
 use crate::executor::{ExecuteError, Executor, Job};
 use crate::plan::Plan;
 use crate::plan::cases::CaseResult;

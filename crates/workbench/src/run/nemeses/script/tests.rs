@@ -87,7 +87,7 @@ fn errors_have_a_line_and_a_column() {
         (
             "at 1s explode n1",
             "line 1, column 7: expected cut, lose, slow, delay, hold, duplicate, reorder, kill, \
-             pause, skew, stall, fail, reset, run, `NODE joins`, `NODE leaves` or heal",
+             pause, skew, stall, fail, reset, deploy, run, `NODE joins`, `NODE leaves` or heal",
         ),
         (
             "at 1s cut n1 n2",

@@ -186,9 +186,12 @@ fn single_out(
         }
     }
     survey.caps.extend(dependent.first().map(|first| {
-let cases = count(dependent.len() as u64, "case");
-format!("the command `case` does not pass for {cases}, such as {first}, so the whole suite runs instead")
-}));
+        let cases = count(dependent.len() as u64, "case");
+        format!(
+            "the command `case` does not pass for {cases}, such as {first}, so the whole suite \
+             runs instead"
+        )
+    }));
     Ok(())
 }
 
