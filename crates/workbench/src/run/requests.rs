@@ -23,7 +23,7 @@ const SHAPE_WORDS: usize = 4;
 const MAX_WORD_BYTES: usize = 32;
 /// Sizes that differ only by the length of an identifier mostly fall into one range.
 const SIZE_RANGE: usize = 16;
-/// A log ends after this many entries, and only this many connections await a reply.
+/// A log ends after this many entries, and only this many connections are followed.
 pub(crate) const MAX_ENTRIES: usize = 100_000;
 /// A host that is silent for less than this has not waited for anything. A client expects no reply
 /// then, as after its farewell to a database.
@@ -54,7 +54,7 @@ impl Entry {
 
 /// Reports each request and reply from now on, when it is sent.
 pub(super) fn watch(world: &mut World, mut see: impl FnMut(&Entry) + 'static) {
-    let (start, mut open) = (world.now(), BTreeMap::<u64, Entry>::new());
+    let (start, mut latest) = (world.now(), BTreeMap::<u64, Entry>::new());
     let secrets = surroundings(world).secrets.clone();
     world.watch_payloads(move |payload| {
         let at = payload.time.since(start);
@@ -69,21 +69,26 @@ pub(super) fn watch(world: &mut World, mut see: impl FnMut(&Entry) + 'static) {
         match payload.connection {
             None => see(&request(PointKind::Datagram)),
             Some((number, Side::Acceptor)) => {
-                if let Some(request) = open.remove(&number) {
-                    see(&Entry { at, is_reply: true, ..request });
+                if let Some(last) = latest.get_mut(&number).filter(|last| !last.is_reply) {
+                    (last.at, last.is_reply) = (at, true);
+                    see(last);
                 }
             }
             // The body of a request may have a write of its own. In TLS, the first write may be the
             // end of the handshake, which is the same for all requests.
             Some((number, _))
-                if open.get(&number).is_some_and(|head| head.at == at)
+                if latest.get(&number).is_some_and(|head| head.at == at && !head.is_reply)
                     && !is_encrypted(payload.data) => {}
             Some((number, _)) => {
-                let request = request(PointKind::Request);
+                let mut request = request(PointKind::Request);
+                if let Some(last) = latest.get(&number).filter(|_| request.name == name::EXECUTE) {
+                    let statement = last.name.trim_start_matches(name::EXECUTE).trim_start();
+                    request.name = format!("{} {statement}", name::EXECUTE).trim_end().to_owned();
+                }
                 see(&request);
-                open.insert(number, request);
-                if open.len() > MAX_ENTRIES {
-                    open.pop_first();
+                latest.insert(number, request);
+                if latest.len() > MAX_ENTRIES {
+                    latest.pop_first();
                 }
             }
         }

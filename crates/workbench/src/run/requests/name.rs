@@ -11,6 +11,8 @@ const MAX_WORDS: usize = 3;
 const MAX_WORD_BYTES: usize = 96;
 /// A longer qualifier is generated, as where each case has a schema of its own.
 const MAX_SCHEMA_BYTES: usize = 30;
+/// It runs the unnamed statement that the previous request has prepared.
+pub(super) const EXECUTE: &str = "EXECUTE";
 const ANY: &str = "*";
 
 /// The name of a request, without its numbers, its quoted values and its credentials.
@@ -19,6 +21,7 @@ pub(crate) fn of(data: &[u8], secrets: &Secrets) -> String {
         _ if is_encrypted(data) => return format!("encrypted {}B", data.len()),
         // These messages of MySQL and PostgreSQL have no text.
         [_, _, 0, 0, 0x17, statement, 0, 0, 0, ..] => return format!("EXECUTE stmt{statement}"),
+        [b'B', 0, 0, _, _, 0, 0, ..] => EXECUTE,
         [1, 0, 0, 0, 1] | [b'X', 0, 0, 0, 4] => "quit",
         [0, 0, 0, 8, 4, 210, 22, _] => "negotiate encryption",
         [0, 0, _, _, 0, 3, 0, _, b'a'..=b'z', ..] => "start session",
@@ -28,6 +31,11 @@ pub(crate) fn of(data: &[u8], secrets: &Secrets) -> String {
     if !known.is_empty() {
         return known.to_owned();
     }
+    // The parameters of a prepared statement follow its name.
+    let data = match data {
+        [b'B', 0, 0, _, _, 0, rest @ ..] => rest.split(|byte| *byte == 0).next().unwrap_or(rest),
+        _ => data,
+    };
     let head = without_lengths(secrets.public_part(&data[..data.len().min(HEAD_BYTES)]));
     let start = &head[..head.len().min(MAX_WORD_BYTES)];
     let is_binary = 4 * start.iter().filter(|byte| !byte.is_ascii()).count() > start.len();
@@ -126,7 +134,8 @@ mod tests {
             (b"*2\r\n$4\r\nAUTH\r\n$5\r\nplum1\r\n", "AUTH"),
             (b"Q\0\0\0xinsert into wallets values ('a')", "insert into wallets"),
             (b"Q\0\0\0xSELECT u.id, u.name, 'from me' FROM users u", "SELECT … FROM users"),
-            (b"B\0\0\0x\0stmtcache_3f9a\0\0\x01", "stmtcache_3f9a"),
+            (b"B\0\0\0x\0stmtcache_3f9a\0\0\x01plum", "stmtcache_3f9a"),
+            (b"B\0\0\0x\0\0\0\x01plum", EXECUTE),
             (b"\0\0\0\x08\x04\xd2\x16\x2f", "negotiate encryption"),
             (b"\x17\x03\x03\0\x0cby pure luck", "encrypted 17B"),
             (b"1234\n", "data"),

@@ -120,6 +120,11 @@ impl<'a> PlanCoverage<'a> {
         Some(all)
     }
 
+    pub(super) fn total(&self) -> String {
+        let (tried, random) = (self.tried.len(), count(self.random_seeds, "random seed"));
+        format!("Tried {tried} of {} planned runs, and {random}", self.size.trials)
+    }
+
     fn left(&self) -> usize {
         self.size.trials.saturating_sub(self.tried.len() + self.not_reached.len())
     }
@@ -147,9 +152,8 @@ impl<'a> PlanCoverage<'a> {
 /// A few lines. Text from programs is escaped.
 impl fmt::Display for PlanCoverage<'_> {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let PlanSize { points, trials, seeds } = self.size;
-        let (tried, random) = (self.tried.len(), count(self.random_seeds, "random seed"));
-        writeln!(formatter, "Tried {tried} of {trials} planned runs, and {random}:")?;
+        let PlanSize { points, seeds, .. } = self.size;
+        writeln!(formatter, "{}:", self.total())?;
         let mut row = |name: &str, text: &str| writeln!(formatter, "  {name:16}{}", escape(text));
         row("points", &format!("{} of {points} distinct requests and syncs", self.points.len()))?;
         let outages =

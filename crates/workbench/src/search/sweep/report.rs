@@ -161,7 +161,9 @@ impl Report {
                 .chain(self.allowed_failures().filter(|_| validity == Validity::Valid)),
         );
         let planned = self.plan_coverage();
-        text.extend(planned.iter().filter(|_| !is_invalid).map(|coverage| format!("{coverage}\n")));
+        text.extend(planned.iter().map(|coverage| {
+            if is_invalid { coverage.total() + ".\n" } else { format!("{coverage}\n") }
+        }));
         let restriction = self.results.iter().find_map(|run| run.stall_restriction.as_ref());
         if !is_invalid {
             text.extend(self.progress().into_iter().chain(commands));
