@@ -429,7 +429,7 @@ impl SteppedProgram for Lockstep {
     }
 
     fn skip_time(&mut self, duration: Duration) {
-        self.started_at = self.started_at + duration;
+        self.started_at += duration;
     }
 
     fn silent_spin(&self, now: Time) -> Option<(StuckThread, Duration)> {

@@ -46,6 +46,7 @@ impl Fate {
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Ground {
     Arrival,
+    Transient,
     Lasting,
     Stuck,
     NeedsRestart,
@@ -85,6 +86,11 @@ impl Ground {
                 Wrong,
                 "The case passes if the request never arrives, but fails if it has taken effect. \
                  Waiting for the recovery does not help.",
+            ),
+            Self::Transient => (
+                Wrong,
+                "The case passes if the request never arrives. If it has taken effect, a later \
+                 request gets this answer.",
             ),
             Self::Lasting => {
                 (Wrong, "The case gets this result even if it asks after the recovery.")

@@ -232,6 +232,7 @@ impl TestHost {
             },
             failed_write: failures.iter().min_by_key(|it| it.at).map(|it| it.write),
             failed_at: failed_at.map(|at| at.since(self.origin)),
+            has_polled: failed_at <= last_sleep && last_sleep.is_some(),
             has_gone_on: failed_at.is_some_and(|at| at + TEARDOWN < end && Some(at) <= last_sleep),
             is_refused: first_in_calm.is_some_and(|at| Some(at + PERSISTENT) <= failed_at),
             hangs: false,

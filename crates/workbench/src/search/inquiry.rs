@@ -122,6 +122,7 @@ impl Laboratory for Scene<'_> {
             follows_trouble: self.trouble().next().is_some(),
             retries: !self.replay.test_rules.contains(&TestRule::Fragile),
             has_failed_request: *requests != Requests::Answered,
+            has_polled: case.has_polled,
             has_gone_on: case.has_gone_on,
             has_slept: case.has_slept,
             is_refused: case.is_refused,
@@ -201,7 +202,7 @@ impl Scene<'_> {
         if !self.case.result.is_final {
             plan.test_rules.extend([TestRule::Probe, TestRule::EndsEarly]);
             plan.operations.iter_mut().for_each(|all| {
-                all.retain(|it| it.at < self.case.end || it.at <= self.case.execution.1)
+                all.retain(|it| it.at < self.case.end || it.at <= self.case.execution.1);
             });
         }
         plan

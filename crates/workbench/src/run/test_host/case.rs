@@ -27,7 +27,9 @@ pub(crate) struct CaseRun {
     pub(crate) failed_write: Option<usize>,
     /// When its last request failed.
     pub(crate) failed_at: Option<Duration>,
-    /// Whether it kept polling for long after that, so that a deadline may have ended it.
+    /// Whether it has slept after a later answer.
+    pub(crate) has_polled: bool,
+    /// Whether it kept polling for long, so that a deadline may have ended it.
     pub(crate) has_gone_on: bool,
     /// Whether its requests kept failing when no fault was active anymore.
     pub(crate) is_refused: bool,

@@ -38,7 +38,7 @@ impl Restraint {
                     restraint.due = Some(origin + at);
                 }
                 TestRule::LosesWrite(index) => {
-                    restraint.lost = index as usize..(index as usize).saturating_add(1)
+                    restraint.lost = index as usize..(index as usize).saturating_add(1);
                 }
                 TestRule::StaysCutOff => restraint.lost.end = usize::MAX,
                 _ => {}

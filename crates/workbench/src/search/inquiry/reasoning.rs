@@ -71,6 +71,7 @@ pub(super) struct Situation {
     /// Whether the test passes although one request of each kind is lost.
     pub(super) retries: bool,
     pub(super) has_failed_request: bool,
+    pub(super) has_polled: bool,
     pub(super) has_gone_on: bool,
     pub(super) has_slept: bool,
     pub(super) is_refused: bool,
@@ -165,8 +166,16 @@ fn under_faults<L: Laboratory>(case: Situation, lab: &mut L) -> Result<Ground, L
     }
     let held = lab.reaction(Held)?;
     if held == Passes {
-        // A case without a deadline has merely avoided the answer that it had received.
-        return Ok(if case.has_slept || case.has_failed_request { Ground::Late } else { doubt });
+        // A case that was not waiting for anything may merely have avoided a wrong answer.
+        return Ok(match case {
+            _ if case.has_polled || case.is_refused || case.hangs => Ground::Late,
+            Situation { has_failed_request: false, .. } => Ground::AnswerDuringFault,
+            _ => match lab.reaction(NeverArrived)? {
+                Passes => Ground::Transient,
+                Same => Ground::Late,
+                _ => doubt,
+            },
+        });
     }
     if matches!(lab.reaction(OnlyHeld)?, Same | Similar) {
         let is_delayed = matches!(lab.reaction(OnlyDelayed)?, Same | Similar);

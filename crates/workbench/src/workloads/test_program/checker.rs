@@ -214,7 +214,7 @@ impl Executions {
                 self.undecided = vec![failed.finding("The"), reason];
             }
             Fate::Accepted | Fate::Interrupted if self.allowed.len() < MAX_ALLOWED_FAILURES => {
-                self.allowed.push(failed)
+                self.allowed.push(failed);
             }
             _ => {}
         }

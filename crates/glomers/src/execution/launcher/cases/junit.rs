@@ -116,7 +116,7 @@ pub(super) fn with_spans(cases: Vec<(Option<CaseReport>, u64)>, total_us: u64) -
         match (report, reports.last_mut()) {
             // pytest lists a failed case again if its teardown fails too.
             (Some(report), Some(last)) if last.name == report.name && last.failure.is_some() => {
-                last.span_us.1 = span_us.1
+                last.span_us.1 = span_us.1;
             }
             (report, _) => reports.extend(report.map(|report| CaseReport { span_us, ..report })),
         }

@@ -38,7 +38,7 @@ fn check(case: Situation, reactions: &[(Experiment, Reaction)], ground: Ground) 
 fn each_ground_follows_from_its_experiments() {
     let answered = Situation::default();
     let failed = Situation { has_failed_request: true, ..answered };
-    let polling = Situation { has_slept: true, ..answered };
+    let polling = Situation { has_slept: true, has_polled: true, ..answered };
     let last = Situation { is_final: true, follows_trouble: true, ..failed };
     let (held, patient, calm) = ((Held, Same), (OnlyHeld, Passes), (WithoutFaults, Passes));
     let (twice, never) = ((NeverArrived, Passes), (NeverArrived, Same));
@@ -47,6 +47,8 @@ fn each_ground_follows_from_its_experiments() {
     check(failed, &[(CutOff, Similar), held, patient, never], Ground::Continued);
     check(failed, &[(CutOff, Different), held, patient, twice, calm], Ground::Arrival);
     check(Situation { is_refused: true, ..failed }, &[held, patient, calm], Ground::Stuck);
+    check(failed, &[(CutOff, Different), (Held, Passes), twice, calm], Ground::Transient);
+    check(failed, &[(CutOff, Different), (Held, Passes), never], Ground::Late);
     check(polling, &[(Held, Passes)], Ground::Late);
     check(polling, &[held, patient, never, (HeldAndCutOff, Different), calm], Ground::Lasting);
     check(answered, &[held, patient, never, (HeldAndCutOff, Same)], Ground::AnswerDuringFault);

@@ -9,7 +9,7 @@ use super::subject::Subject;
 use crate::executor::{ExecuteError, Executor, Job};
 use crate::plan::cases::{CaseResult, Fate};
 use crate::plan::service::{Context, Point, PointKind, Survey, TestRule};
-use crate::plan::{FaultScript, KillStorage, Plan};
+use crate::plan::{ClusterFile, FaultScript, KillStorage, Plan};
 use crate::run::CheckedPlan;
 use crate::run::requests::MAX_ENTRIES;
 use crate::run::test_host::CaseRun;
@@ -224,7 +224,7 @@ fn honest_messages(run: &Conclusion) -> impl Iterator<Item = TestRule> {
 /// Whether the test may fail beside itself. Files before version 4 keep that permission, for tests
 /// without cases.
 pub(in crate::search::sweep) fn may_clash(plan: &Plan, run: &Conclusion) -> bool {
-    let is_older = plan.cluster.iter().flat_map(|file| file.parse()).all(|it| !it.is_isolated);
+    let is_older = plan.cluster.iter().flat_map(ClusterFile::parse).all(|it| !it.is_isolated);
     is_older && !cases(run).iter().any(|case| case.result.is_named())
         || plan.test_options().accepts(&CaseResult::of_overlap(), Fate::Review)
 }

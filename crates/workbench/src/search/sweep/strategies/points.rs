@@ -79,8 +79,7 @@ fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
             ),
         ];
         let penalties = [(!point.causes_sync, 5), (is_routine, 10), (is_second, 10)];
-        let penalty =
-            6 * repetition + penalties.iter().filter(|it| it.0).map(|it| it.1).sum::<usize>();
+        let penalty = repetition + penalties.iter().filter(|it| it.0).map(|it| it.1).sum::<usize>();
         // Other cases may assert what the first one does not, so they get the likeliest faults too.
         let count = if repetition == 0 { actions.len() } else { 3 };
         for (rank, (action, _)) in actions.into_iter().enumerate().take(count).filter(|it| it.1.1) {
