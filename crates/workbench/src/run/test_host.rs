@@ -90,7 +90,7 @@ impl TestHost {
             healed_at: None,
             record: TestRecord::default(),
         };
-        host.contact.borrow_mut().skips_progress = plan.has_cases();
+        host.contact.borrow_mut().has_cases = plan.has_cases();
         let reports = Rc::clone(&host.reports);
         world.watch(move |message| {
             if message.end == MessageEnd::Delivered && *message.src == name {

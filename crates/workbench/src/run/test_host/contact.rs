@@ -29,8 +29,9 @@ const REFUSAL_BYTES: usize = 256;
 pub(super) struct Contact {
     /// Whether a connection or a datagram has linked the test to another host.
     pub(super) is_made: bool,
-    /// Whether a refusal may follow other messages of its reply, as since revision 6.
-    pub(super) skips_progress: bool,
+    /// Earlier revisions miss a refusal in the middle of a reply, and count the end of a connection
+    /// that the test has closed.
+    pub(super) has_cases: bool,
     /// The connections that the test has opened, by number.
     links: BTreeMap<u64, Link>,
     /// The time and the connection of each write of the test, in the whole run.
@@ -120,7 +121,9 @@ impl Contact {
 
     /// A kill closes sockets as their program would.
     pub(super) fn observe_fault(&mut self, now: Time) {
-        for link in self.links.values_mut().filter(|it| it.closed_by_server == Some(now)) {
+        let open =
+            self.links.values_mut().filter(|it| !self.has_cases || it.closed_by_test.is_none());
+        for link in open.filter(|it| it.closed_by_server == Some(now)) {
             link.is_spoiled = true;
             link.refusal.clear();
             self.failures.push(link.failure(now));
@@ -165,7 +168,7 @@ impl Contact {
     pub(super) fn clear(&mut self) {
         *self = Self {
             is_made: self.is_made,
-            skips_progress: self.skips_progress,
+            has_cases: self.has_cases,
             writes: std::mem::take(&mut self.writes),
             ..Self::default()
         };
@@ -221,11 +224,8 @@ impl Contact {
         let Some((number, from)) = connection else { return };
         let Some(link) = self.links.get_mut(&number) else { return };
         let bytes = data.len();
-        let data = if self.skips_progress && from == Side::Acceptor {
-            without_progress(data)
-        } else {
-            data
-        };
+        let data =
+            if self.has_cases && from == Side::Acceptor { without_progress(data) } else { data };
         let head = &data[..data.len().min(REFUSAL_BYTES)];
         if from == Side::Acceptor {
             if link.asked_at.is_some() && link.in_flight == 0 && is_refusal(data) {
