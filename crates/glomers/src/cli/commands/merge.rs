@@ -81,7 +81,7 @@ impl MergeArguments {
         let argv = current.map(|header| header.argv.as_slice());
         summary.details.extend(argv.map(|argv| replay_commands(&report, argv)));
         summary.add_page(&report, header.iter().flat_map(|it| it.grids.clone()).collect(), argv);
-        self.format.print_prose(&summary.details)?;
+        summary.print_details(self.format)?;
         if let Some(cluster) = header.as_ref().and_then(|it| it.cluster.clone()) {
             summary.offer_rows(cluster, &self.store.path).inspect(|advice| output::note(advice));
         }

@@ -162,11 +162,12 @@ impl CaseTable {
             }
         }
         let mut rows: Vec<CaseRow> = Vec::new();
-        for ((fate, _), mut failures) in groups {
+        for ((fate, _), failures) in groups {
             // What one seed has proven wrong needs no review in another.
             let entries = || rows.iter().flat_map(|row| &row.entries);
-            failures.retain(|(_, case)| !entries().any(|it| it.covers(case, Fate::Wrong)));
-            rows.extend(CaseRow::new(fate, &failures));
+            if failures.iter().any(|(_, case)| !entries().any(|it| it.covers(case, Fate::Wrong))) {
+                rows.extend(CaseRow::new(fate, &failures));
+            }
         }
         rows.compact_sort_by_key(|row| (row.fate, row.seeds[0]));
         Self { tallies, rows }

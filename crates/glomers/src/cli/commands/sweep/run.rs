@@ -141,7 +141,7 @@ impl SweepArguments {
             summary.store = (!grids.is_empty()).then(|| settings.store.clone());
             summary.add_page(&report, grids, Some(&settings.argv));
         }
-        self.format.print_prose(&summary.details)?;
+        summary.print_details(self.format)?;
         summary.store_runs(examples.by_seed(), settings, self.format)?;
         if let Some(file) = plan.cluster.as_ref().filter(|_| self.out.is_none())
             && let Some(advice) = summary.offer_rows(file.path.clone(), &settings.store)

@@ -220,6 +220,21 @@ impl<'a> Summary<'a> {
         Ok(())
     }
 
+    /// Prints the details. In a terminal, the text after a label wraps within its own column.
+    pub(crate) fn print_details(&self, format: Format) -> Result<(), CliError> {
+        let wrapped = |line: &str| {
+            let (_, text) = line.strip_prefix("  ")?.split_once("  ")?;
+            let indent = " ".repeat(line.len() - text.trim_start().len());
+            let options = textwrap::Options::new(format.columns()?).subsequent_indent(&indent);
+            (!self.cases.rows.is_empty()).then(|| textwrap::fill(line, options))
+        };
+        let lines = self
+            .details
+            .lines()
+            .map(|line| wrapped(line).unwrap_or_else(|| line.to_owned()) + "\n");
+        Ok(format.print_prose(&lines.collect::<String>())?)
+    }
+
     /// Saves the rows for `glomers accept`. If some need review, returns how to accept them.
     pub(crate) fn offer_rows(&self, cluster: PathBuf, store: &Path) -> Option<String> {
         let rows = &self.cases.rows;
