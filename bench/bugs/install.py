@@ -50,8 +50,10 @@ def install(system: System, release: str, cache: Path) -> Path:
         # Without sources, the harness runs the first module's own program.
         main = "." if sources else names[0].partition("@")[0]
         execute("go", "build", "-mod=mod", "-trimpath", "-buildvcs=false", "-o", "program", main)
-        module, _, version = names[0].partition("@")
-        if f"{module} {version}" not in (folder / "go.mod").read_text():
+        package, _, version = names[0].partition("@")
+        # The package is either a module or one of a module's folders.
+        modules = package, package.rpartition("/")[0]
+        if not any(f"{module} {version}" in (folder / "go.mod").read_text() for module in modules):
             sys.exit(f"Go replaced {names[0]} by another version in {folder}")
     (folder / "stamp").write_text(stamp)
     return folder

@@ -1,0 +1,1 @@
+../raft-wal/registers.go
