@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::Mutex;
 
 use crate::support::requirements::is_installed;
-use crate::support::{Sandbox, compile};
+use crate::support::{Sandbox, compile, has_virtual_time};
 
 /// The number of concurrent runs. Most of them wait for a timeout.
 const PARALLEL_RUNS: usize = 8;
@@ -267,15 +267,16 @@ const CASES: &[Case] = &[
          threading.Thread(target=reading).start()\n    threading.Event().wait()",
         &["timed out: no usable reply from n0 within 5 s"],
     ),
+    // In real time, a busy machine may not pass on so much before the client's timeout.
     python(
         "a reply carries a whole state",
-        "echo --rate 2",
+        "echo --rate 2 --virtual",
         "def handle(r):\n    reply(r, {'type': 'echo_ok', 'echo': 'x' * (17 << 20)})",
         &["printed a line longer than 16 MiB"],
     ),
     python(
         "a reply is megabytes long and wrong",
-        "echo --rate 2",
+        "echo --rate 2 --virtual",
         "def handle(r):\n    reply(r, {'type': 'echo_okay', 'echo': 'x' * (3 << 20)})",
         &["`type` should be \"echo_ok\"", "bytes)"],
     ),
@@ -451,6 +452,7 @@ fn every_bug_is_reported_and_documented() {
     let missing =
         languages.map(|(language, compiler, probe)| (language, !is_installed(compiler, probe)));
     let cases = CASES.iter().filter(|case| !missing.contains(&(case.language, true)));
+    let cases = cases.filter(|case| !case.options.contains("--virtual") || has_virtual_time());
     let (cases, failures) = (Mutex::new(cases), Mutex::new(Vec::new()));
     std::thread::scope(|scope| {
         for _ in 0..PARALLEL_RUNS {

@@ -81,9 +81,9 @@ const SURVIVED: &[&str] = &[
 
 /// The number of concurrent runs. Each mostly waits.
 const AT_ONCE: usize = 12;
-/// Init may take 10 s, and the setup, the last operation and a final one 5 s each. A run that takes
-/// longer than this is hanging.
-const HANG: Duration = Duration::from_secs(60);
+/// Init may take 10 s, and the setup, the last operation and a final one 5 s each. The report of a
+/// flood takes CPU time too, of which a busy machine gives it little.
+const HANG: Duration = Duration::from_secs(600);
 const MEMORY_LIMIT_KIB: u64 = 300 << 10;
 /// A node's log has a limit of 64 MiB.
 const FILES_LIMIT_BYTES: u64 = 128 << 20;
