@@ -13,7 +13,7 @@ use super::pages::Page;
 use crate::support::{Sandbox, program};
 
 /// Substrings of the commands that are not run here, each with the reason.
-const NOT_RUN: [(&str, &str); 6] = [
+const NOT_RUN: [(&str, &str); 4] = [
     (
         "--bin target/debug/",
         "the programs of the listings are run by the tests of their own packages",
@@ -21,15 +21,13 @@ const NOT_RUN: [(&str, &str); 6] = [
     ("cargo ", "it takes minutes to build, and CI builds the same"),
     ("make run", "it takes as long as the official command, to which other tests hold it equal"),
     ("make test    #", "it is what runs this test"),
-    (
-        "glomers shrink ",
-        "it repeats a run a hundred times; tests/virtual_time shrinks a smaller one",
-    ),
-    ("glomers replay ", "it repeats what the shrink has left"),
 ];
 
 /// Replacements that make a command quicker or deterministic.
-const SHORTER: [(&str, &str); 5] = [
+const SHORTER: [(&str, &str); 8] = [
+    ("glomers keep", "glomers keep --max-seeds 1"),
+    ("shrink --max-runs 20", "shrink --max-runs 3"),
+    ("shrink store/latest", "shrink store/latest --max-runs 2"),
     (
         "--nemesis-interval 2 --time-limit 5 --seeds 0..4",
         "--nemesis-interval 1 --time-limit 2 --recovery-time 0 --node-count 2 --rate 20 --seeds \
@@ -164,8 +162,8 @@ fn run(commands: &[String]) -> Vec<Output> {
 impl Step<'_> {
     /// How the output or the exit status differs from the page, if it does.
     fn mismatch(&self, Output { text, status }: &Output, page: &Path) -> Option<String> {
-        // As in `1 invalid`, but not `0 invalid`.
-        let verdict = Regex::new("(?i)(^|[^0] +)invalid").expect("an expression");
+        // As in `1 invalid`, but not `0 invalid`. A regression test `fails` instead.
+        let verdict = Regex::new("(?i)(^|[^0] +)invalid|^fails ").expect("an expression");
         let expects_failure = self.shown.iter().any(|line| verdict.is_match(line));
         let matches = (status != "0") == expects_failure && pattern(&self.shown).is_match(text);
         (!matches).then(|| {
@@ -203,16 +201,22 @@ fn pattern(shown: &[&str]) -> Regex {
     Regex::new(&text).expect("an escaped text is an expression")
 }
 
-/// Creates what the pages assume: the reader's node, called `my-node`, and the book's histories.
+/// Creates what the pages assume: the reader's node, called `my-node`, and the book's files.
 fn prepare(directory: &Path) {
     let levels = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/src/levels");
     std::os::unix::fs::symlink(levels, directory.join("levels")).expect("writable");
     let python = Path::new(env!("CARGO_MANIFEST_DIR")).join("projects/python");
     fs::copy(python.join("broadcast.py"), directory.join("my-node")).expect("writable");
     fs::copy(python.join("node.py"), directory.join("node.py")).expect("writable");
-    let own = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/src/own-workloads");
-    for listing in ["queue.toml", "queue.go"] {
-        fs::copy(own.join(listing), directory.join(listing)).expect("writable");
+    let book = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/src");
+    for (folder, name) in [
+        ("own-workloads", "queue.toml"),
+        ("own-workloads", "queue.go"),
+        ("races", "counter.go"),
+        ("operator-commands", "backup.toml"),
+        ("operator-commands", "set_client.py"),
+    ] {
+        fs::copy(book.join(folder).join(name), directory.join(name)).expect("writable");
     }
 }
 

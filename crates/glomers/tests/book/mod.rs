@@ -154,7 +154,7 @@ fn every_command_does_what_the_page_says() {
     }
     let mut pages = all_pages();
     commands::assert_exceptions_are_used(&pages);
-    pages.retain(|page| !needs_etcd(page));
+    pages.retain(|page| !needs_etcd(page) && !needs_postgresql(page) && !needs_redis(page));
     let count = commands::check(&pages);
     assert!(count > 10, "only {count} commands were run");
 }
@@ -169,6 +169,38 @@ fn every_command_on_real_servers_does_what_the_page_says() {
         let pages: Vec<Page> = all_pages().into_iter().filter(needs_etcd).collect();
         assert!(commands::check(&pages) > 3);
     }
+}
+
+#[test]
+#[ignore = "needs PostgreSQL and Python"]
+fn every_command_on_the_wallet_does_what_the_page_says() {
+    if has_virtual_time()
+        && is_installed("python3", "-cimport psycopg2, pytest")
+        && is_installed("initdb", "--version")
+    {
+        let pages: Vec<Page> = all_pages().into_iter().filter(needs_postgresql).collect();
+        assert!(commands::check(&pages) > 10);
+    }
+}
+
+#[test]
+#[ignore = "needs Redis and Python"]
+fn every_command_on_the_backup_does_what_the_page_says() {
+    if has_virtual_time()
+        && is_installed("python3", "--version")
+        && is_installed("redis-server", "--version")
+    {
+        let pages: Vec<Page> = all_pages().into_iter().filter(needs_redis).collect();
+        assert!(commands::check(&pages) > 3);
+    }
+}
+
+fn needs_postgresql(page: &Page) -> bool {
+    page.path.ends_with("own-service.md") || page.path.ends_with("timeline.md")
+}
+
+fn needs_redis(page: &Page) -> bool {
+    page.path.ends_with("operator-commands.md")
 }
 
 fn needs_etcd(page: &Page) -> bool {
