@@ -30,6 +30,7 @@ class Finding:
     # The kind and the sentence of the verdict.
     text: str
     run: str
+    strategy: str | None = None
     shrunk: str | None = None
 
 
@@ -90,11 +91,11 @@ def verdict(run: Path) -> str:
 class Sweep:
     """The folder has a copy of the harness, the store, the output in `log`, and the results in `progress.json`."""
 
-    def __init__(self, glomers: Path, system: System, release: Path, results: Path) -> None:
+    def __init__(self, glomers: Path, system: System, release: Path, results: Path, first_seed: int) -> None:
         files = {path.name: path.read_bytes() for path in sorted(system.harness.iterdir()) if path.is_file()}
         inputs = digest(*files.values(), (release / "stamp").read_bytes())
-        self.glomers, self.folder = glomers, results / program_digest(glomers) / f"{release.name}-{inputs}"
-        self.progress = Progress()
+        self.glomers, self.folder = glomers, results / program_digest(glomers) / f"{release.name}-{inputs}-{first_seed}"
+        self.first_seed, self.progress = first_seed, Progress()
         if (saved := self.folder / "progress.json").exists():
             fields = json.loads(saved.read_text())
             self.progress = Progress(**{**fields, "findings": [Finding(**it) for it in fields["findings"]]})
@@ -110,17 +111,21 @@ class Sweep:
         # Otherwise the first node would write these files, and its seed would not repeat.
         subprocess.run([sys.executable, "-m", "compileall", "-q", "-l", self.folder], check=True)
 
+    @property
+    def next_seed(self) -> int:
+        return self.first_seed + self.progress.seeds
+
     def findings(self, budget: float) -> Iterator[Finding]:
         """The findings within this many CPU seconds. The sweep runs only as far as the caller reads."""
         yield from [finding for finding in self.progress.findings if finding.cpu <= budget]
-        while self.progress.cpu < budget and self.progress.seeds < LAST_SEED:
+        while self.progress.cpu < budget and self.next_seed < LAST_SEED:
             if (finding := self.advance(budget)) and finding.cpu <= budget:
                 yield finding
 
     def advance(self, budget: float) -> Finding | None:
         """Runs the next seeds, until one is invalid or the budget is spent."""
         progress, finding = self.progress, None
-        options = ["--stop-at-first", "--seeds", f"{progress.seeds}..{LAST_SEED}", "--format", "json", "--quiet"]
+        options = ["--stop-at-first", "--seeds", f"{self.next_seed}..{LAST_SEED}", "--format", "json", "--quiet"]
         execution = self.execute(["sweep", *options], budget - progress.cpu)
         was_stopped = execution.is_canceled or execution.status == INTERRUPTED
         report = json.loads(execution.output) if execution.output else None
@@ -133,15 +138,16 @@ class Sweep:
             progress.seeds += counts["count"] - counts["invalid"]
             progress.unknown += counts["unknown"]
             for failure in report["failures"]:
-                if counts["invalid"] and failure["seeds"] == [progress.seeds] and (run := failure.get("directory")):
-                    finding = Finding(progress.seeds, progress.cpu, verdict(self.folder / run), run)
+                if counts["invalid"] and failure["seeds"] == [self.next_seed] and (run := failure.get("directory")):
+                    names = (row["name"] for row in report.get("strategies", []) if row.get("invalid-seeds"))
+                    finding = Finding(self.next_seed, progress.cpu, verdict(self.folder / run), run, next(names, None))
             if finding:
                 progress.seeds += 1
                 progress.findings.append(finding)
         self.save()
         if execution.is_canceled:
             raise KeyboardInterrupt
-        if not was_stopped and not finding and progress.seeds < LAST_SEED:
+        if not was_stopped and not finding and self.next_seed < LAST_SEED:
             sys.exit(f"the sweep ended early without a finding; see {self.folder / 'log'}")
         return finding
 

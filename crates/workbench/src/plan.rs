@@ -13,6 +13,7 @@ pub(crate) mod cases;
 pub(crate) mod cluster_file;
 mod date;
 pub mod document;
+pub(crate) mod episodes;
 pub mod expectation;
 mod fault_script;
 pub(crate) mod hosts;
@@ -36,6 +37,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::cluster_file::ClusterFile;
 pub use self::date::{Date, DateError};
+use self::episodes::Episodes;
 use self::expectation::Expectation;
 pub use self::fault_script::FaultScript;
 pub use self::hosts::HostKind;
@@ -118,6 +120,9 @@ pub struct Plan {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "is_default")]
     pub durable_roles: BTreeMap<String, bool>,
+    /// The attacks on recoveries that a sweep has planned for the adversary.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub episodes: Episodes,
     /// Which data in a node's storage survives a kill.
     #[serde(default)]
     pub nemesis_kill_storage: KillStorage,
@@ -177,8 +182,7 @@ pub struct Load {
     pub is_aimed: bool,
     /// Whether the rate rises to thousands of operations per second in short bursts.
     pub has_bursts: bool,
-    /// Whether the rate drops soon after the faults have ended, and `lin-kv` finally reads every
-    /// key; see [`Plan::liveness`].
+    /// Whether the rate drops soon after the faults have ended; see [`Plan::liveness`].
     #[serde(skip_serializing_if = "is_default")]
     pub has_quiet_end: bool,
     /// Whether a sweep of this plan begins with short runs, which grow to the time limit.
@@ -224,6 +228,9 @@ pub struct Load {
     /// Whether only the [`Plan::durable_roles`] count as durable, and not every node that syncs.
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) has_probed_roles: bool,
+    /// Whether `lin-kv` writes some keys only once, and ends by reading every key at every node.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) rereads: bool,
 }
 
 #[doc(hidden)]
@@ -291,6 +298,7 @@ impl Plan {
             test_rules: BTreeSet::new(),
             survey: None,
             durable_roles: BTreeMap::new(),
+            episodes: Episodes::default(),
             nemesis_kill_storage: KillStorage::Kept,
             operations: None,
             availability: AvailabilityGoal::None,

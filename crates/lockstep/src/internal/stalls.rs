@@ -4,6 +4,7 @@
 //! has no effect on the run apart from its stalls, so naming the same sites repeats the run.
 
 use std::fmt;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::str::FromStr;
 
 /// Where the threads of a program can be stalled. This is fixed when the program starts.
@@ -27,8 +28,19 @@ pub enum Search {
     /// Before a call that changes a file, after `skip` others since the search began. A call counts
     /// once for each call that precedes it, so the steps of a rare procedure outweigh a busy loop.
     Changes { skip: u32 },
+    /// Before the call whose name has this hash, after `skip` equal ones since the search began.
+    Call { hash: u64, skip: u32 },
+    /// Nowhere. It only lists the first few of each call that [`Search::Call`] can wait for.
+    Census,
     /// At any kind of site, if the program has several threads.
     Races,
+}
+
+impl Search {
+    /// The search for a call such as `fsync(wal)`.
+    pub fn call(name: &str, skip: u32) -> Search {
+        Search::Call { hash: BuildHasherDefault::<DefaultHasher>::default().hash_one(name), skip }
+    }
 }
 
 /// A system call or an instruction. It displays and parses as one word.

@@ -21,6 +21,11 @@ impl Process {
         std::mem::take(&mut self.tree.stalls.begun)
     }
 
+    /// The calls that a [`Search::Census`] has listed since the last call.
+    pub fn take_census(&mut self) -> Vec<(String, u32)> {
+        std::mem::take(&mut self.tree.stalls.changes.census)
+    }
+
     /// Ends or cancels a stall. Returns whether that has made a thread ready.
     pub fn end_stall(&mut self, id: StallId) -> bool {
         self.tree.end_stall(id)
@@ -42,6 +47,10 @@ impl Process {
     pub fn search_stalls(&mut self, _search: Search) {}
 
     pub fn take_stalls(&mut self) -> Vec<Stall> {
+        Vec::new()
+    }
+
+    pub fn take_census(&mut self) -> Vec<(String, u32)> {
         Vec::new()
     }
 

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::requests::Entry;
 use super::test_host::TestRecord;
+use crate::plan::episodes::Outcome;
 
 /// A start has failed if the host exits with an error within this time.
 const START_PERIOD: Duration = Duration::from_millis(100);
@@ -48,6 +49,9 @@ pub struct Account {
     pub(crate) requests: Vec<Entry>,
     #[serde(skip)]
     pub(crate) test: TestRecord,
+    /// What became of each episode that has begun.
+    #[serde(skip)]
+    pub(crate) episodes: Vec<Outcome>,
 }
 
 /// The log of each host that is a process, and its length before the run.

@@ -2,9 +2,9 @@
 //!
 //! Random faults, one per file, alternately start and end, with random pauses that average
 //! `--nemesis-interval`. Each has its own schedule and random stream, so disabling one does not
-//! affect the others. The `adversary` reacts to the traffic instead. A [`script`] lists faults with
-//! their times. In each case a fault is a value, which `fault` injects and heals. The faults of any
-//! run can be written as a script that replays them.
+//! affect the others. The `adversary` reacts to the traffic instead, or follows the `episodes` of a
+//! sweep. A [`script`] lists faults with their times. In each case a fault is a value, which
+//! `fault` injects and heals. The faults of any run can be written as a script that replays them.
 
 pub(crate) mod adversary;
 mod ambush;
@@ -15,6 +15,7 @@ mod connection;
 mod description;
 mod disk_errors;
 mod duplication;
+mod episodes;
 mod fault;
 mod flaky;
 mod host_actions;
@@ -41,7 +42,7 @@ mod targets;
 use std::time::Duration;
 
 use glomers_check::internal::CompactSort;
-use glomers_check::{Name, Value};
+use glomers_check::{Name, Operation, Value};
 use glomers_node::{Random, Time};
 use glomers_protocol::NodeId;
 use glomers_world::World;
@@ -50,6 +51,7 @@ use self::adversary::{Adversary, Order};
 pub(crate) use self::connection::ConnectionFault;
 pub(crate) use self::description::Targets;
 pub use self::description::describe;
+use self::episodes::Director;
 pub(crate) use self::fault::Fault;
 use self::fault::Injection;
 pub(crate) use self::host_actions::NO_EFFECT;
@@ -64,10 +66,11 @@ pub(crate) use self::stall::stalling;
 use super::CheckedPlan;
 use super::account::{InjectedFault, Omission};
 use super::cluster::{Cluster, NodeKind};
+use crate::plan::episodes::Outcome;
 use crate::plan::settings::{Setting, Settings};
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, Plan};
-use crate::workloads::generator::Aim;
+use crate::workloads::generator::{Aim, Calm};
 
 /// The definition of a random fault.
 pub struct Definition {
@@ -202,6 +205,11 @@ pub(crate) struct Nemesis {
     schedules: Vec<Schedule>,
     script: ScriptRun,
     adversary: Option<Adversary>,
+    director: Option<Director>,
+    /// What became of the episodes, once the director has stopped.
+    pub(crate) episodes: Vec<Outcome>,
+    /// When the last fault was healed, while the operations go on.
+    healed_at: Option<Time>,
     operator: Option<Operator>,
     stalls: Stalls,
     mean_pause: Duration,
@@ -244,11 +252,14 @@ impl Nemesis {
         let calm_at = (!plan.liveness.is_zero())
             .then(|| Time::ZERO + plan.time_limit.saturating_sub(plan.liveness));
         let heal_at = calm_at.filter(|_| ends_script || !plan.nemesis.is_empty());
-        let adversary = plan.has_fault(ADVERSARY).then(|| Adversary::start(plan, world));
+        let director = Director::start(plan, world);
+        let adversary = (plan.has_fault(ADVERSARY) && director.is_none())
+            .then(|| Adversary::start(plan, world));
         Self {
             schedules,
             script,
             adversary,
+            director,
             operator: Operator::of(plan),
             stalls: Stalls::new(plan),
             mean_pause: plan.nemesis_interval,
@@ -267,6 +278,7 @@ impl Nemesis {
         of_schedules
             .chain(self.script.due())
             .chain(self.adversary.as_ref().map(Adversary::due))
+            .chain(self.director.as_ref().map(|director| director.due))
             .chain(self.operator.as_ref().map(|operator| operator.due))
             .chain(self.overdue_command().map(|(_, at)| at))
             .chain(self.heal_at)
@@ -278,7 +290,14 @@ impl Nemesis {
     pub(crate) fn aim(&self, plan: &Plan) -> Option<Aim> {
         let attack =
             self.adversary.as_ref().filter(|_| plan.load.is_aimed).and_then(Adversary::aim);
+        let attack = attack.or_else(|| self.director.as_ref()?.aim());
         attack.or_else(|| plan.load.is_contended.then(|| self.aim_at_stall(&plan.nodes))?)
+    }
+
+    /// The planned period without faults that the run is in.
+    pub(crate) fn calm(&self) -> Option<Calm> {
+        let since = self.healed_at.or_else(|| self.director.as_ref()?.calm_since())?;
+        self.active.is_empty().then_some(Calm { since, is_final: self.healed_at.is_some() })
     }
 
     /// Whether no fault has been active within this time before `now`.
@@ -291,10 +310,13 @@ impl Nemesis {
         self.active.is_empty() && self.due().is_none() && self.script.not_begun().is_empty()
     }
 
-    /// Records that an operation with the function `f` has succeeded.
-    pub(crate) fn observe_success(&mut self, now: Time, f: &Name) {
+    /// Records that an operation has succeeded at a node.
+    pub(crate) fn observe_success(&mut self, now: Time, node: &NodeId, operation: &Operation) {
+        if let Some(director) = &mut self.director {
+            director.observe_success(now, node, operation);
+        }
         if let Some(adversary) = &mut self.adversary {
-            adversary.observe_success(now, *f != "read");
+            adversary.observe_success(now, operation.f != "read");
         }
     }
 
@@ -310,13 +332,11 @@ impl Nemesis {
             return Some(step);
         }
         if self.heal_at.is_some_and(|at| at <= now) {
-            self.heal_at = None;
+            (self.heal_at, self.healed_at) = (None, Some(now));
             if self.ends_script {
                 self.end_script(now);
             }
-            self.schedules.clear();
-            self.stop_stalling();
-            (self.adversary, self.operator) = (None, None);
+            self.stop_choosing();
             self.is_healing = true;
         }
         context.cluster.observe_commands(context.world);
@@ -380,15 +400,21 @@ impl Nemesis {
         world: &mut World,
         cluster: &mut Cluster,
     ) -> Option<Step> {
-        (self.schedules, self.adversary, self.heal_at) = (Vec::new(), None, None);
-        self.operator = None;
+        (self.heal_at, self.healed_at) = (None, None);
         self.script.cancel();
         let mut context = FaultContext { world, cluster };
-        self.stop_stalling();
+        self.stop_choosing();
         self.update_searches(now, &mut context);
         self.expire_stalls(Time::MAX, &mut context);
         let id = self.oldest_to_heal().or_else(|| Some(self.active.first()?.0))?;
         self.end(id, now, &mut context)
+    }
+
+    /// Stops all that chooses faults, apart from the script.
+    fn stop_choosing(&mut self) {
+        (self.schedules, self.adversary, self.operator) = (Vec::new(), None, None);
+        self.episodes.extend(self.director.take().into_iter().flat_map(|it| it.outcomes));
+        self.stop_stalling();
     }
 
     fn oldest_to_heal(&self) -> Option<InjectionId> {
@@ -404,7 +430,15 @@ impl Nemesis {
     /// statement.
     fn obey_adversary(&mut self, now: Time, context: &mut FaultContext<'_>) -> Option<Step> {
         let next_id = InjectionId(self.record.len());
-        let (id, step) = match self.adversary.as_mut()?.next(now, next_id, context)? {
+        let order = match &mut self.director {
+            Some(director) => director.next(now, next_id, context),
+            None => self.adversary.as_mut()?.next(now, next_id, context),
+        };
+        if self.director.as_ref().is_some_and(|director| director.is_finished) {
+            self.stop_choosing();
+            self.healed_at = Some(now);
+        }
+        let (id, step) = match order? {
             Order::Begin(mut fault) => {
                 let targets = context.cluster.targets(fault.name());
                 for spared in context.nodes().iter().filter(|node| !targets.contains(node)) {

@@ -44,6 +44,7 @@ pub use story::story;
 use super::nemeses::adversary::pin_tactic;
 use super::nemeses::{ADVERSARY, script, stalling};
 use super::{CheckedPlan, PlanError, registry};
+use crate::plan::episodes::Episodes;
 use crate::plan::{ClusterFile, FaultScript, Load, Plan, PlannedDelay, PlannedOperation};
 
 /// The latest format. The line `format 1` may be left out.
@@ -108,6 +109,7 @@ impl Replay {
             nemesis_delay: Duration::ZERO,
             load: Load::default(),
             durable_roles: BTreeMap::new(),
+            episodes: Episodes::default(),
             settings: plan.settings.without(registry::is_of_fault),
             ..plan
         })?;
@@ -133,13 +135,18 @@ impl Replay {
         let nemesis_script = Some(faults.clone());
         let recorded = script::in_plan(script::of_history(plan, history).text(), plan);
         let stalls_threads = stalling(plan) == Stalling::Anywhere;
-        let plan = plan.clone().into_plan();
+        let mut plan = plan.clone().into_plan();
         let mut origin = Plan { fail_fast: true, ..plan.clone() };
         if origin.has_fault(ADVERSARY) {
             // Otherwise each further seed would choose another tactic.
             pin_tactic(&mut origin);
         }
         let origin = (plan.operations.is_none() || plan.load.is_planned).then_some(origin);
+        // The time limit of episodes is far beyond their end.
+        if let Some(last) = history.last().filter(|_| !plan.episodes.is_empty()) {
+            let end = Duration::from_secs(last.time_ns / 1_000_000_000 + 1);
+            plan.time_limit = plan.time_limit.min(end + plan.liveness + plan.episodes.timeout);
+        }
         let operations = Some(operations);
         let mut replay = Self::new(Plan { operations, nemesis_script, stalls_threads, ..plan })?;
         // The history does not describe faults that were edited.

@@ -204,6 +204,7 @@ impl<'a> Runner<'a> {
                 || self.plan.faults().iter().any(|statement| statement.fault.is_some()),
             faults: mem::take(&mut self.nemesis.injected),
             omissions: mem::take(&mut self.nemesis.omissions),
+            episodes: mem::take(&mut self.nemesis.episodes),
             stalls_threads: nemeses::stalling(&self.plan) == Stalling::Anywhere,
             stall_restriction: self.cluster.stall_restriction(&self.world),
             thread_switches: self.cluster.thread_switches(&self.world),
@@ -251,8 +252,16 @@ impl<'a> Runner<'a> {
             self.clients.follow_members(&mut self.cluster, &mut self.world);
             let aim = self.nemesis.aim(&self.plan);
             self.clients.free.favor(aim, self.plan.nodes.len());
+            let calm = self.nemesis.calm();
+            self.clients.free.calm = calm;
+            let is_over =
+                calm.is_some_and(|it| it.is_final && now >= it.since + self.plan.liveness);
             let wake = loop {
                 match generator.next(&mut self.clients.context(now)) {
+                    Next::Operation(request) if is_over || request.is_last() => {
+                        self.invoke(generator, request.into_last());
+                        return Ok(());
+                    }
                     Next::Operation(request) => self.invoke(generator, request),
                     Next::Later(at) => break Some(at),
                     Next::WhenFree => break None,
@@ -347,7 +356,8 @@ impl<'a> Runner<'a> {
                 self.kill_if_spinning(&self.clients.node(thread).clone());
             }
             if operation.kind == OperationKind::Ok {
-                self.nemesis.observe_success(self.elapsed(), &operation.f);
+                let node = self.clients.node(thread);
+                self.nemesis.observe_success(self.elapsed(), node, &operation);
             }
             let is_unknown = operation.kind == OperationKind::Info;
             self.observer.operation(operation);

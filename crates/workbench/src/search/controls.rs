@@ -9,6 +9,7 @@ use super::judge::{Change, Control, Evidence, Next, Ruling, Suspects, judge};
 use super::trial::Trial;
 use crate::executor::ExecuteError;
 use crate::plan::cases::{CaseResult, Fate};
+use crate::plan::episodes::Episodes;
 use crate::plan::{KillStorage, Plan};
 use crate::run::{CheckedPlan, registry};
 use crate::verdict::Conclusion;
@@ -144,7 +145,13 @@ impl Choices<'_> {
 
 pub(crate) fn without_faults(plan: &Plan) -> Plan {
     let settings = plan.settings.clone().without(registry::is_of_fault);
-    Plan { nemesis: Vec::new(), nemesis_script: None, settings, ..plan.clone() }
+    Plan {
+        nemesis: Vec::new(),
+        nemesis_script: None,
+        episodes: Episodes::default(),
+        settings,
+        ..plan.clone()
+    }
 }
 
 /// Faults prolong executions. Without them, short ones overlap only if they follow each other more

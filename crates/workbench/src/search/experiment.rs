@@ -1,5 +1,7 @@
 //! Tests a cause instead of guessing it: under virtual time, a run can be replayed with one change.
 
+use std::time::Duration;
+
 use glomers_check::{Text, Validity};
 use glomers_world::Journal;
 
@@ -41,9 +43,16 @@ pub fn run_experiment_with(
     if !(is_small || plan.has_test()) || !has_faults {
         return;
     }
+    let mut calm = without_faults(plan);
+    // The time limit of episodes is far beyond their end.
+    if !plan.episodes.is_empty() {
+        let account = &conclusion.facts.account;
+        (calm.time_limit, calm.liveness) =
+            (account.ended.saturating_sub(account.ready), Duration::ZERO);
+    }
     let delivered = deliver(trail, plan, executor);
     trail.details.experiment = delivered.or_else(|| {
-        let replay = run_without_faults(&CheckedPlan::new(without_faults(plan)).ok()?)?;
+        let replay = run_without_faults(&CheckedPlan::new(calm).ok()?)?;
         match &replay.failure {
             Some(other) => failure
                 .is_shown_by(other)

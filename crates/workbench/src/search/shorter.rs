@@ -12,7 +12,8 @@ use crate::verdict::Failure;
 /// It has no limits on metrics and no calm period, which correct nodes might miss in a short run.
 /// So there is none for a failure that is about those, nor for a planned run.
 pub(crate) fn shortened(test: &Plan, time_limit: Duration, failure: &Failure) -> Option<Plan> {
-    (!failure.needs_whole_run() && !test.load.is_planned).then(|| Plan {
+    let is_planned = test.load.is_planned || !test.episodes.is_empty();
+    (!failure.needs_whole_run() && !is_planned).then(|| Plan {
         time_limit: time_limit.min(test.time_limit.saturating_sub(test.liveness)),
         liveness: Duration::ZERO,
         availability: AvailabilityGoal::None,

@@ -6,6 +6,7 @@
 //! repeat until none makes progress. Shrinking terminates because no pass adds a choice and no run
 //! is tried twice. The passes are:
 //!
+//! - Drop whole `episodes`, if a sweep has planned some.
 //! - Keep only the operations that the finding cites. If that is not enough and the failure is
 //!   late, run shorter versions of the test with other seeds, and continue with an earlier failure
 //!   of the same kind.
@@ -20,6 +21,7 @@
 //! - `trials`: a lazy iterator over the runs that a pass needs;
 //! - `tried`: the outcome of a run, and the operations involved in its failure.
 
+mod episodes;
 mod passes;
 mod scenario;
 mod seeds;
@@ -231,6 +233,7 @@ impl Shrinker {
         let before = self.smallest.scenario.size();
         let mut passes: Vec<PassCounts> =
             PASSES.iter().map(|pass| PassCounts { name: pass.name, tried: 0, kept: 0 }).collect();
+        self.drop_episodes(progress, run_plans)?;
         // The first pass often leaves so little that there is no need for an earlier failure.
         self.run_pass(&PASSES[0], &mut passes[0], progress, run_plans)?;
         self.find_earlier_failure(progress, run_plans)?;

@@ -12,6 +12,7 @@
 //! - `doubts`: the seeds that are unknown, or valid only with an excuse;
 //! - `report`: the failures in groups, and the verdict; `effects`: what each strategy did;
 //! - `coverage` and `grid`: the planned runs that were tried;
+//! - `episodes`: the order of the attacks on recoveries, and which were tried;
 //! - `released`: sweeps of a plan without a probe.
 
 mod behavior;
@@ -20,6 +21,7 @@ pub(crate) mod cases;
 pub(crate) mod coverage;
 pub(crate) mod doubts;
 pub(crate) mod effects;
+pub(crate) mod episodes;
 mod goals;
 pub(crate) mod grid;
 pub(crate) mod limits;
@@ -43,6 +45,7 @@ use serde::{Deserialize, Serialize};
 use self::behavior::Features;
 pub use self::behavior::{Behavior, Coverage};
 use self::coverage::ServiceResult;
+use self::episodes::EpisodeCoverage;
 pub use self::goals::Goals;
 pub use self::limits::Swarm;
 pub use self::released::{sweep, vary, with_default_faults};
@@ -120,6 +123,9 @@ pub struct SeedResult {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<ServiceResult>,
+    /// Which faults it tried during recoveries.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub episodes: Option<EpisodeCoverage>,
     /// The messages of the test program's failures that a fault explains.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -208,6 +214,7 @@ impl SeedResult {
             .find(|it| is_undecided_test && it.remark == Some(RemarkKind::Hint));
         Self {
             service: None,
+            episodes: None,
             cases: cases::of(account),
             recovered_slowly: false,
             commands: account.commands.clone(),

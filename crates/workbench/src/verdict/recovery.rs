@@ -16,6 +16,7 @@ use super::run_facts::is_local;
 use crate::plan::{KillStorage, Plan};
 use crate::text::{count, excerpt, grouped};
 use crate::workloads::clients::{ReplyLog, is_timeout};
+use crate::workloads::generator::LAST;
 
 /// How long the nodes may take to recover.
 const GRACE_PERIOD: Duration = Duration::from_secs(5);
@@ -47,6 +48,9 @@ struct Counted {
     last_failure_ns: u64,
     /// The first error, in words.
     first_error: Option<String>,
+    /// Whether an operation was served within the grace period, and whether the run ended early.
+    has_served_early: bool,
+    has_ended_early: bool,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -85,10 +89,12 @@ impl Recovery {
         let Some(thread) = phase.thread(operation).filter(|_| !is_local(operation)) else { return };
         let (thread, counted) = (&mut self.threads[thread], &mut self.counted);
         if operation.is_invoke() {
+            counted.has_ended_early |= operation.get(LAST).is_some();
             thread.is_counted =
                 phase.is_final || phase.fault_free_for(operation.time_ns) >= GRACE_PERIOD;
         } else if is_served(operation) {
             thread.last_served_ns = Some(operation.time_ns);
+            counted.has_served_early |= !thread.is_counted;
             counted.served += u64::from(thread.is_counted);
         } else if thread.is_counted {
             counted.first_failure.get_or_insert(operation.index);
@@ -124,7 +130,9 @@ impl Recovery {
         let violation =
             self.cluster_is_down(is_required, phase, replies).or_else(|| self.hang(phase, replies));
         // A replay lists its operations, and a shrunk one may have none after the faults.
-        let is_unconfirmed = self.counted.served == 0 && (failed > 0 || plan.operations.is_none());
+        let is_unconfirmed = self.counted.served == 0
+            && !(self.counted.has_served_early && self.counted.has_ended_early && failed == 0)
+            && (failed > 0 || plan.operations.is_none());
         let (validity, finding) = match violation {
             // The election timeouts of real servers can exceed the default recovery time.
             Some(finding) if plan.host_kind().has_servers() && phase.fault_changed_at.is_some() => {
@@ -178,8 +186,9 @@ impl Recovery {
         phase: &Phase,
         replies: &ReplyLog,
     ) -> Option<Finding> {
-        let Counted { served, timed_out, errors, first_failure, last_failure_ns, first_error } =
-            &self.counted;
+        let Counted {
+            served, timed_out, errors, first_failure, last_failure_ns, first_error, ..
+        } = &self.counted;
         let unanswered: u64 = replies.unanswered().map(|(_, count)| count).sum();
         let is_permanent =
             phase.fault_changed_at.is_some() && self.is_past_recovery(phase, *last_failure_ns);

@@ -15,7 +15,18 @@ use glomers_check::{Name, Operation, Value};
 use glomers_node::{Random, Time};
 pub use scripted::Scripted;
 pub use threads::FreeThreads;
-pub(crate) use threads::{Aim, Wanted};
+pub(crate) use threads::{Aim, Calm, Wanted};
+
+/// The key that marks the last operation of a run that ends before its time limit. A replay then
+/// ends at the same moment.
+pub(crate) const LAST: &str = "last?";
+/// An unpaced operation has an instant of its own, because a replay could not order it among the
+/// events of another one.
+const UNPACED_GAP: Duration = Duration::from_micros(1);
+/// The first operations after the faults still reveal their damage.
+pub(crate) const AFTER_FAULTS: Duration = Duration::from_secs(1);
+/// The longest mean pause between the operations of a backlog.
+const BACKLOG_PAUSE_NS: f64 = 4_000_000.0;
 
 /// What a generator may look at.
 pub struct Context<'a> {
@@ -54,6 +65,15 @@ impl OperationRequest {
     pub fn with(mut self, name: impl Into<Name>, value: impl Into<Value>) -> Self {
         self.extra.push((name.into(), value.into()));
         self
+    }
+
+    pub(crate) fn is_last(&self) -> bool {
+        self.extra.iter().any(|(name, _)| name == LAST)
+    }
+
+    /// Makes it the [`LAST`] one.
+    pub(crate) fn into_last(self) -> Self {
+        if self.is_last() { self } else { self.with(LAST, true) }
     }
 }
 
@@ -116,6 +136,8 @@ pub struct Stagger<G> {
     was_blocked: bool,
     has_bursts: bool,
     quiet_from: Option<Time>,
+    /// When the inner generator may next have an unpaced operation.
+    unpaced_at: Option<Time>,
 }
 
 impl<G: Generator> Stagger<G> {
@@ -129,6 +151,7 @@ impl<G: Generator> Stagger<G> {
             was_blocked: false,
             has_bursts: false,
             quiet_from: None,
+            unpaced_at: None,
         }
     }
 
@@ -165,17 +188,27 @@ impl<G: Generator> Stagger<G> {
 
 impl<G: Generator> Generator for Stagger<G> {
     fn next(&mut self, context: &mut Context<'_>) -> Next {
-        if let Some(request) = self.inner.next_unpaced(context) {
+        let calm = context.free.calm;
+        if let (Some(quiet), Some(Calm { since, is_final: true })) = (&mut self.quiet_from, calm) {
+            *quiet = (*quiet).min(since + AFTER_FAULTS);
+        }
+        if self.unpaced_at.take_if(|at| calm.is_none() || *at <= context.now).is_some()
+            && let Some(request) = self.inner.next_unpaced(context)
+        {
             return Next::Operation(request);
         }
-        if context.now < self.due {
-            return Next::Later(self.due);
+        if let Some(at) = self.unpaced_at.or((context.now < self.due).then_some(self.due)) {
+            return Next::Later(at);
         }
         let next = self.inner.next(context);
         match next {
             Next::Operation(_) => {
                 let from = if self.was_blocked { context.now } else { self.due };
-                self.due = self.after(from, context.random.f64() * 2.0);
+                let mut factor = context.random.f64() * 2.0;
+                if context.free.wanted() == Some(Wanted::Backlog) {
+                    factor *= (BACKLOG_PAUSE_NS / self.mean_pause_ns).min(1.0);
+                }
+                self.due = self.after(from, factor);
                 self.was_blocked = false;
             }
             Next::WhenFree => self.was_blocked = true,
@@ -185,6 +218,7 @@ impl<G: Generator> Generator for Stagger<G> {
     }
 
     fn observe(&mut self, thread: usize, operation: &Operation) {
+        self.unpaced_at = Some(Time::from_ns(operation.time_ns) + UNPACED_GAP);
         self.inner.observe(thread, operation);
     }
 }

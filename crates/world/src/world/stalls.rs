@@ -1,5 +1,6 @@
 //! Stalls of single threads in the nodes and servers that run in lock step.
 
+use glomers_lockstep::Process;
 use glomers_lockstep::internal::stalls::{Restriction, Search, Site, Stall, StallId, Stalling};
 
 use super::World;
@@ -27,6 +28,11 @@ impl World {
     /// The next stall that has begun. It lasts until the caller ends it.
     pub fn take_stall(&mut self) -> Option<(HostIndex, Stall)> {
         self.programs.stalls.pop_front()
+    }
+
+    /// The calls that the [`Search::Census`] of a host has listed since the last call.
+    pub fn take_census(&mut self, host: HostIndex) -> Vec<(String, u32)> {
+        self.hosts[host.slot()].lockstep_mut().map(Process::take_census).unwrap_or_default()
     }
 
     /// Ends a stall, or cancels one that has not begun.

@@ -24,7 +24,7 @@ use crate::linux::models::futexes::AddressSpace;
 pub(crate) struct Stalls {
     pub(crate) arms: Arms,
     pub(crate) sampler: Sampler,
-    changes: Changes,
+    pub(crate) changes: Changes,
     pub(crate) spaces: BTreeMap<AddressSpace, Breakpoints>,
     pub(crate) held: BTreeMap<StallId, Held>,
     /// The stalls that the caller has not taken yet.
@@ -68,12 +68,9 @@ impl Stalls {
         }
     }
 
-    /// Arms the call that a thread is about to make, if a search for changes chooses it.
+    /// Arms the call that a thread is about to make, if the search chooses it.
     pub(crate) fn observe_change(&mut self, point: &Point, hit: u32, now_ns: u64) {
-        if let Search::Changes { skip } = self.sampler.search
-            && point.changes_file()
-            && let Some(since_ns) = self.changes.observe(point, hit, now_ns, skip)
-        {
+        if let Some(since_ns) = self.changes.observe(point, hit, now_ns, self.sampler.search) {
             self.arms.sample(Site { hit, ..point.clone().into() }, self.sampler.stamp(since_ns));
         }
     }

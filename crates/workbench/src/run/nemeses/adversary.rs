@@ -16,7 +16,7 @@ mod attack;
 mod combination;
 mod reactions;
 mod tactic;
-mod traffic;
+pub(super) mod traffic;
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -139,21 +139,7 @@ impl Adversary {
     /// Starts watching the messages, connections and datagrams of `world`.
     pub(super) fn start(plan: &Plan, world: &mut World) -> Self {
         let mut random = Random::derive(plan.seed, "nemesis adversary");
-        let traffic = Rc::new(RefCell::new(Traffic::new(&plan.nodes, DEFAULT_FAILOVER)));
-        if plan.revision >= 4 {
-            traffic.borrow_mut().expect_slow_replies();
-            traffic.borrow_mut().chain_follow_ups();
-        }
-        let watched = Rc::clone(&traffic);
-        world.watch(move |event| watched.borrow_mut().observe(event));
-        let watched = Rc::clone(&traffic);
-        world.watch_connections(move |now, connection, event| {
-            watched.borrow_mut().observe_connection(now, connection, *event);
-        });
-        let watched = Rc::clone(&traffic);
-        world.watch_datagrams(move |now, datagram, event| {
-            watched.borrow_mut().observe_datagram(now, datagram, event);
-        });
+        let traffic = Traffic::watch(plan, world, DEFAULT_FAILOVER);
         let max_wait = MAX_WAIT.min(plan.time_limit.saturating_sub(plan.liveness) / 4).max(TICK);
         let first = Time::ZERO + plan.nemesis_delay;
         Self {

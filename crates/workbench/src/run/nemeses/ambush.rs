@@ -28,7 +28,7 @@ const MAX_SKIPPED: u64 = 32;
 /// In a crash test, the fraction of kills that follow a long stall, and its greatest length. That
 /// outlasts the period of a background commit, while the other threads keep replying.
 const AFTER_STALL: f64 = 0.4;
-const LONGEST_STALL: Duration = Duration::from_millis(400);
+pub(super) const LONGEST_STALL: Duration = Duration::from_millis(400);
 /// A recorded statement begins up to this long before its stall, and a kill follows at least this
 /// long after. Both then still fit if a shrink makes the request arrive a little earlier or later.
 pub(super) const MARGIN: Duration = Duration::from_millis(1);
@@ -44,6 +44,8 @@ pub(super) struct Ambush {
     /// Whether a kill may wait for a call.
     awaits_calls: bool,
     is_crash_test: bool,
+    /// Whether kills follow stalls between instructions.
+    awaits_races: bool,
 }
 
 /// A message with `in_reply_to`, a write by the side that accepted a connection, or anything that
@@ -60,7 +62,7 @@ enum Moment {
     Syncing,
     /// A target has a sync in progress, and has just replied to a client.
     Replied,
-    /// A thread of a target has been stalled for this long, before a call that this search chose.
+    /// A thread of a target has been stalled for this long, at a site that this search chose.
     BeforeCall(Search, Duration),
     /// A reply to a client or to a node is in flight, after `skip` others that the fault would hit.
     InFlight { is_to_client: bool, skip: u64 },
@@ -88,6 +90,7 @@ impl Ambush {
             waiting: None,
             awaits_calls: HAS_SUPERVISOR && plan.revision >= 5,
             is_crash_test: plan.load.is_crash_test,
+            awaits_races: plan.load.is_crash_test && plan.stalls_threads,
         })
     }
 
@@ -103,6 +106,9 @@ impl Ambush {
             context.world.find(node).is_some_and(|host| context.world.sync_count(host) > 0)
         };
         let moment = match (&generated.fault, self.random.below(4)) {
+            (Fault::Kill(_), _) if self.awaits_races => {
+                Moment::BeforeCall(Search::Races, LONGEST_STALL)
+            }
             (Fault::Kill(_), _) if self.is_crash_test && self.random.chance(AFTER_STALL) => {
                 let search = Search::Changes { skip: self.random.below(6) as u32 };
                 Moment::BeforeCall(search, MARGIN + LONGEST_STALL.mul_f64(self.random.f64()))

@@ -11,6 +11,7 @@
 //! A run with random faults records them in this format, so that they can be replayed, edited and
 //! shrunk.
 
+mod events;
 mod history;
 pub(crate) mod length;
 mod parse;
@@ -20,6 +21,7 @@ mod words;
 use std::fmt;
 use std::time::Duration;
 
+pub(super) use events::Event;
 use glomers_protocol::NodeId;
 use glomers_world::MessageEnd;
 use glomers_world::internal::stalls::Site;

@@ -13,6 +13,7 @@ use glomers_world::HostIndex;
 use glomers_world::internal::stalls::{Point, Search, Site, Stall, StallId, Stalling};
 
 use super::ambush::{Ambush, MARGIN};
+use super::episodes::Director;
 use super::fault::{Fault, Injection};
 use super::script::{Start, Statement};
 use super::{Definition, FaultContext, Nemesis, REACTION_TIME, Step, kill};
@@ -83,7 +84,10 @@ pub(crate) fn stalling(plan: &CheckedPlan) -> Stalling {
     let has_instruction = sites.clone().any(|site| !matches!(site.point, Point::Call(_)));
     if plan.stalls_threads || plan.has_fault(DEFINITION.name) || has_instruction {
         Stalling::Anywhere
-    } else if sites.count() > 0 || plan.revision >= 5 && plan.has_fault(kill::DEFINITION.name) {
+    } else if sites.count() > 0
+        || !plan.episodes.is_empty()
+        || plan.revision >= 5 && plan.has_fault(kill::DEFINITION.name)
+    {
         Stalling::AtCalls
     } else {
         Stalling::Nowhere
@@ -147,7 +151,7 @@ impl Nemesis {
                 let lead = MARGIN.min(Duration::from_nanos(unreached_ns));
                 let lead = lead.min(now.since(since).saturating_sub(REACTION_TIME));
                 let start = Time::ZERO + (now.since(Time::ZERO) - lead);
-                (start, Some(now + self.length_of_stall(search, now)))
+                (start, Some(now + self.length_of_stall(search, &node, now)))
             }
         };
         let fault = Fault::Stall { node: node.clone(), site };
@@ -173,12 +177,13 @@ impl Nemesis {
         Some(step)
     }
 
-    /// The length of a stall that a search has found. If a kill was waiting for it, that is due.
-    fn length_of_stall(&mut self, search: Search, now: Time) -> Duration {
+    /// The length of a stall that a search has found. If a fault was waiting for it, that is due.
+    fn length_of_stall(&mut self, search: Search, node: &NodeId, now: Time) -> Duration {
         if let (Search::Races, Some(random)) = (search, &mut self.stalls.random) {
             return random.next_length();
         }
-        let mut longest = MARGIN;
+        let of_episode = self.director.as_mut().and_then(|it| it.observe_stall(now, node));
+        let mut longest = of_episode.unwrap_or(MARGIN);
         for schedule in &mut self.schedules {
             if let Some(delay) = schedule.ambush.as_mut().and_then(Ambush::observe_stall) {
                 (schedule.due, longest) = (Some(now + delay), longest.max(delay));
@@ -214,11 +219,15 @@ impl Nemesis {
     pub(super) fn update_searches(&mut self, now: Time, context: &mut FaultContext<'_>) {
         let racing = self.stalls.random.as_mut().map_or(&[][..], |it| it.targets(now, context));
         let doomed = self.schedules.iter().filter_map(|it| it.ambush.as_ref()?.awaited_stalls());
+        let doomed = doomed.chain(self.director.as_ref().and_then(Director::awaited_stalls));
         let wanted = (racing.iter().map(|node| (node, Search::Races)))
             .chain(doomed.flat_map(|(nodes, search)| nodes.iter().map(move |node| (node, search))));
         let mut wanted: BTreeMap<HostIndex, Search> = wanted
             .filter_map(|(node, search)| {
-                Some((context.host(node, matches!(search, Search::Changes { .. }))?, search))
+                Some((
+                    context.host(node, !matches!(search, Search::Effects | Search::Races))?,
+                    search,
+                ))
             })
             .collect();
         self.stalls.searches.retain(|host, (search, _)| {

@@ -8,8 +8,9 @@ use super::Size;
 use super::tried::OperationId;
 use crate::plan::{Plan, PlannedOperation};
 use crate::run::CheckedPlan;
-use crate::run::nemeses::STALL;
 use crate::run::nemeses::script::{self, Start, Statement};
+use crate::run::nemeses::{REACTION_TIME, STALL};
+use crate::workloads::generator::LAST;
 
 /// With at most this many operations, coarse changes are skipped: later passes try each operation.
 pub(super) const MANY: usize = 10;
@@ -31,11 +32,18 @@ fn stall_period(statement: &Statement) -> Option<Range<Duration>> {
 impl Scenario {
     /// The choices of a plan.
     pub(super) fn of(plan: &CheckedPlan) -> Self {
-        Self {
+        let mut this = Self {
             operations: plan.operations.clone().unwrap_or_default(),
             faults: plan.faults().to_vec(),
             plan: Plan { operations: None, nemesis_script: None, ..plan.clone().into_plan() },
+        };
+        // The end must not depend on an operation that may be removed.
+        if let Some(last) = this.operations.last_mut()
+            && last.extra.pop_if(|(name, _)| *name == LAST).is_some()
+        {
+            this.plan.time_limit = last.at + REACTION_TIME;
         }
+        this
     }
 
     pub(super) fn to_plan(&self) -> Plan {

@@ -30,14 +30,29 @@ impl Shrinker {
             test.seed = test.seed.wrapping_add(seeds_used);
             seeds_used += EARLIER_SEEDS;
             let seeds = later_seeds(&test, EARLIER_SEEDS).collect();
-            let found = self.first_run(seeds, true, progress, run_plans)?;
-            let Some((plan, TriedRun { history, faults: Some(faults), .. })) = found else { break };
-            let early = Scenario::of(Replay::of_run(&plan, &history, &faults).checked());
-            let replayed = self.first_run(vec![early.to_plan()], true, progress, run_plans)?;
-            let Some((_, run)) = replayed else { break };
-            self.adopt(early, run);
+            if self.adopt_first_failure(seeds, progress, run_plans)?.is_none() {
+                break;
+            }
         }
         Ok(())
+    }
+
+    /// Continues with the first of these random tests that shows the failure, and returns that.
+    pub(super) fn adopt_first_failure(
+        &mut self,
+        tests: Vec<Plan>,
+        progress: &mut dyn FnMut(Progress),
+        run_plans: &mut RunPlans<'_>,
+    ) -> Result<Option<Plan>, ExecuteError> {
+        let found = self.first_run(tests, true, progress, run_plans)?;
+        let Some((test, TriedRun { history, faults: Some(faults), .. })) = found else {
+            return Ok(None);
+        };
+        let scenario = Scenario::of(Replay::of_run(&test, &history, &faults).checked());
+        let replayed = self.first_run(vec![scenario.to_plan()], true, progress, run_plans)?;
+        let Some((_, run)) = replayed else { return Ok(None) };
+        self.adopt(scenario, run);
+        Ok(Some(test))
     }
 
     /// The test that found the failure, with half the time that the smallest run needs to fail.

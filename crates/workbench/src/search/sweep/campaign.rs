@@ -55,7 +55,7 @@ impl Campaign {
         let applicable = STRATEGIES.iter().filter(|it| takes_part(it, &setup).is_ok());
         let mut members: Vec<Member> = applicable.map(member).collect();
         if members.is_empty() {
-            let mut selected = STRATEGIES.iter().filter(|it| is_selected(it, &setup.limits));
+            let mut selected = STRATEGIES.iter().filter(|it| setup.limits.selects(it.name));
             let describe = |it: &Strategy| {
                 Some(format!("`{}` does not apply: {}", it.name, (it.applies)(&setup).err()?))
             };
@@ -168,12 +168,8 @@ impl Campaign {
     }
 }
 
-fn is_selected(strategy: &Strategy, limits: &Limits) -> bool {
-    limits.strategies.is_empty() || limits.strategies.iter().any(|name| name == strategy.name)
-}
-
 fn takes_part(strategy: &Strategy, setup: &Setup) -> Result<(), Reason> {
-    require(is_selected(strategy, &setup.limits), "not selected by --strategy")?;
+    require(setup.limits.selects(strategy.name), "not selected by --strategy")?;
     (strategy.applies)(setup)
 }
 

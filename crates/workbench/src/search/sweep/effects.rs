@@ -41,6 +41,8 @@ pub struct StrategyEffects {
     pub seeds: u64,
     /// How many of them are no evidence, because the strategy's fault never took effect.
     missed: u64,
+    #[serde(default)]
+    invalid: u64,
     faults: BTreeMap<String, u64>,
     reason: Option<String>,
 }
@@ -60,12 +62,13 @@ impl Effects {
 
     /// The table as a list for the results.
     pub fn to_value(&self) -> Value {
-        let row = |StrategyEffects { name, seeds, missed, faults, reason }: &_| {
+        let row = |StrategyEffects { name, seeds, missed, invalid, faults, reason }: &_| {
             let faults = faults.iter().map(|(name, times)| (Value::string(name), (*times).into()));
             Value::record([
                 ("name", Value::string(name)),
                 ("seeds", (*seeds).into()),
                 ("seeds-without-effect", (*missed).into()),
+                ("invalid-seeds", (*invalid).into()),
                 ("faults", Value::Map(faults.collect())),
                 ("reason", reason.as_ref().map_or(Value::Nil, Value::string)),
             ])
@@ -81,6 +84,7 @@ impl StrategyEffects {
         let has_struck = trial.is_none_or(|trial| trial.is_reached)
             && strategy.is_none_or(|strategy| strategy.has_struck(&result.effects));
         (self.seeds, self.missed) = (self.seeds + 1, self.missed + u64::from(!has_struck));
+        self.invalid += u64::from(result.failure.is_some());
         for (name, times) in &result.effects {
             let sum = self.faults.entry(name.clone()).or_default();
             *sum = sum.saturating_add(*times);

@@ -75,6 +75,15 @@ impl Limits {
         }
     }
 
+    pub(super) fn selects(&self, strategy: &str) -> bool {
+        self.strategies.is_empty() || self.strategies.iter().any(|name| name == strategy)
+    }
+
+    /// The option that rules out episodes, whose faults and length follow from the cluster.
+    pub(super) fn episodes_ruled_out_by(&self) -> Option<&str> {
+        self.faults_ruled_out_by.as_deref().or(self.fixes_length.then_some("--time-limit"))
+    }
+
     pub(super) fn adds_faults(&self) -> bool {
         self.faults_ruled_out_by.is_none()
     }

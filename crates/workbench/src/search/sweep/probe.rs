@@ -2,9 +2,11 @@
 //! shard learns the same.
 //!
 //! - `subject`: the result;
+//! - `recoveries`: the points at which replicas are attacked;
 //! - `baseline` and `survey`: the runs of a test program, which takes the place of a workload.
 
 pub(crate) mod baseline;
+mod recoveries;
 mod subject;
 pub(super) mod survey;
 
@@ -13,8 +15,10 @@ use std::time::Duration;
 use glomers_world::HAS_SUPERVISOR;
 
 use self::baseline::{ProbeError, baseline};
+pub(super) use self::subject::RecoveryPoints;
 pub use self::subject::Subject;
 use super::limits::Limits;
+use super::promise::RECOVERY;
 use crate::executor::{ExecuteError, Executor, Finished, Job};
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, KillStorage, Load, Plan};
@@ -46,7 +50,14 @@ pub fn probe(plan: &Plan, limits: &Limits, executor: &Executor<'_>) -> Result<Su
             test_length: Some(length),
             ..survey::survey(plan, &run, limits, restarts, executor)?
         },
-        None if restarts || may_stall => watch_workload(plan, restarts, executor)?,
+        None if restarts || may_stall => {
+            let mut subject = watch_workload(plan, restarts, executor)?;
+            if limits.episodes_ruled_out_by().is_none() && limits.selects(RECOVERY) {
+                subject.recoveries =
+                    recoveries::survey(without_faults(plan), limits, &subject, executor)?;
+            }
+            subject
+        }
         None => Subject::default(),
     })
 }

@@ -4,9 +4,11 @@
 use glomers_check::AvailabilityGoal;
 
 use crate::plan::settings::SettingKind;
-use crate::plan::{HostKind, Kind, Plan};
+use crate::plan::{HostKind, Kind, Plan, PlannedHost};
 use crate::workloads;
 
+/// The strategy that attacks [`replicas`] while they recover.
+pub(super) const RECOVERY: &str = "recovery";
 /// Maelstrom never duplicates messages, so that fault must be named.
 const OF_MESSAGES: [&str; 5] = ["partition", "one-way", "loss", "reordering", "pause"];
 /// A test program has further default faults in every command.
@@ -42,6 +44,20 @@ pub(super) fn default_faults(plan: &Plan) -> Vec<&'static str> {
         _ => is_accepted(plan, fault),
     });
     faults
+}
+
+/// One host of each role whose hosts must be able to replace each other.
+pub(super) fn replicas(plan: &Plan) -> Vec<PlannedHost> {
+    let is_replicated = match plan.host_kind() {
+        HostKind::Program => is_consensus(plan),
+        kind => kind == HostKind::ServersWithClients,
+    };
+    let mut hosts = plan.hosts();
+    hosts.retain(|host| is_replicated && !host.kind.is_driver());
+    hosts
+        .chunk_by(|one, other| one.role == other.role)
+        .filter_map(|it| it.get(1).cloned())
+        .collect()
 }
 
 /// Whether a fault may choose one of the hosts under test.

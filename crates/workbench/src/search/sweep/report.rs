@@ -13,6 +13,7 @@ use super::cases::CaseTable;
 use super::coverage::PlanCoverage;
 use super::doubts::Doubt;
 use super::effects::Roster;
+use super::episodes::EpisodeCoverage;
 use super::{Coverage, Goals, SeedResult, Verdict};
 use crate::run::account::CommandTally;
 use crate::search::controls::LONG_RECOVERY;
@@ -164,6 +165,7 @@ impl Report {
         text.extend(planned.iter().map(|coverage| {
             if is_invalid { coverage.total() + ".\n" } else { format!("{coverage}\n") }
         }));
+        text.extend(self.episodes().map(|coverage| format!("{coverage}\n")));
         let restriction = self.results.iter().find_map(|run| run.stall_restriction.as_ref());
         if !is_invalid {
             text.extend(self.progress().into_iter().chain(commands));
@@ -217,6 +219,11 @@ impl Report {
     #[doc(hidden)]
     pub fn plan_coverage(&self) -> Option<PlanCoverage<'_>> {
         PlanCoverage::of(self.results.iter().filter_map(|run| run.service.as_ref()))
+    }
+
+    /// Which faults the sweep has tried during recoveries, if it has planned any.
+    pub fn episodes(&self) -> Option<EpisodeCoverage> {
+        EpisodeCoverage::sum(self.results.iter().filter_map(|run| run.episodes.as_ref()))
     }
 
     /// The messages of the test program's failures that a fault explains, with their counts.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use glomers_world::LatencyDistribution;
 
 use super::coverage::ServiceResult;
+use super::episodes::EpisodeCoverage;
 use super::probe::survey::{fails_beside_itself, may_clash};
 use super::promise::is_consensus;
 use super::setup::Setup;
@@ -111,6 +112,9 @@ impl Seed {
         if let Some(service) = &self.service {
             self.add_coverage(&mut result, service.clone(), &run);
         }
+        if !plan.episodes.is_empty() {
+            self.add_episodes(&mut result, &run);
+        }
         if plan.has_faults() && !self.strategy.has_struck(&result.effects) {
             let has_others = run.facts.account.hits().next().is_some();
             result.untested = result.untested.or(has_others.then_some(Untested::Strategy));
@@ -186,6 +190,20 @@ impl Seed {
         // The coverage says what was left out.
         (result.service, result.omission) = (Some(service), None);
         result.succeeded_under_faults = None;
+    }
+
+    /// Adds the coverage, and describes the episode in which a failure has appeared.
+    fn add_episodes(&self, result: &mut SeedResult, run: &Conclusion) {
+        let (Setup { episodes, subject, .. }, plan) = (&*self.setup, &self.plan);
+        let outcomes = &run.facts.account.episodes;
+        result.episodes = Some(EpisodeCoverage::new(episodes, subject, plan, outcomes));
+        let witness = run.all_findings().find(|finding| finding.kind.is_some());
+        let end = witness.and_then(|finding| finding.operations.iter().max());
+        let index = outcomes.iter().rposition(|it| end.is_none_or(|end| it.after_index < *end));
+        if let Some(index) = index.filter(|_| run.failure.is_some()) {
+            let episode = plan.episodes.list[index].as_executed(&outcomes[index]);
+            result.variation += &format!(". The last one before the failure: {episode}.");
+        }
     }
 
     /// How to rule out the choice that a failure may need.

@@ -7,7 +7,8 @@ use glomers_world::{HAS_SUPERVISOR, LatencyDistribution};
 use super::limits::Limits;
 use super::probe::Subject;
 use super::probe::baseline::fit_to_test;
-use super::promise;
+use super::{episodes, promise};
+use crate::plan::episodes::Episode;
 use crate::plan::service::{PointKind, Survey, TestRule};
 use crate::plan::{KillStorage, Plan, PlannedHost};
 use crate::run::nemeses::{ADVERSARY, KILL, OPERATOR, STALL};
@@ -27,6 +28,8 @@ pub(super) struct Setup {
     pub(super) base: Plan,
     pub(super) limits: Limits,
     pub(super) subject: Subject,
+    /// The attacks on its recoveries, by rank.
+    pub(super) episodes: Vec<Episode>,
 }
 
 impl Setup {
@@ -40,7 +43,10 @@ impl Setup {
         base.load.has_probed_roles =
             limits.adds_faults() && (subject.has_syncs || !subject.durable_roles.is_empty());
         base.load.waits_for_recovery = !limits.fixes_recovery && !promise::has_targets(&base);
-        Self { base, limits, subject }
+        let is_probed = HAS_SUPERVISOR && !subject.recoveries.is_empty();
+        let episodes =
+            if is_probed { episodes::ranked(&base, &limits, &subject) } else { Vec::new() };
+        Self { base, limits, subject, episodes }
     }
 
     /// Whether a seed may have this fault.

@@ -8,6 +8,7 @@ mod outages;
 mod overlap;
 mod points;
 mod random;
+mod recovery;
 mod stalls;
 
 use std::collections::BTreeMap;
@@ -42,6 +43,7 @@ pub static STRATEGIES: &[Strategy] = &[
     outages::STRATEGY,
     overlap::STRATEGY,
     adversary::STRATEGY,
+    recovery::STRATEGY,
     random::STRATEGY,
     stalls::STRATEGY,
     crashes::STRATEGY,

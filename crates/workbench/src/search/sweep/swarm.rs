@@ -22,6 +22,8 @@ const CALM_PERIOD: Duration = Duration::from_secs(10);
 const BUSY_HZ: f64 = 100.0;
 /// The range of rates against the adversary: enough to grow logs, and cheap enough for many seeds.
 const AIMED_HZ: (f64, f64) = (10.0, 40.0);
+/// Episodes wait for a few writes, so a higher rate only adds failed ones.
+const EPISODES_HZ: f64 = 20.0;
 /// The fraction of seeds with bursts of operations.
 const BURSTY: f64 = 0.125;
 /// Spare clients are added only up to this total.
@@ -52,8 +54,9 @@ pub(super) fn vary_load(plan: &mut Plan, limits: &Limits) -> Vec<String> {
     let (seed, has_stalls, mut choices) = (plan.seed, plan.has_fault(STALL), Vec::new());
     let stream = |name: &str| stream(seed, name);
     plan.load.is_aimed = swarm.clients && (plan.load.is_aimed || has_adversary(plan));
+    let is_even = has_stalls || !plan.episodes.is_empty();
     plan.load.has_bursts =
-        swarm.rate && swarm.clients && !has_stalls && stream("bursts").chance(BURSTY);
+        swarm.rate && swarm.clients && !is_even && stream("bursts").chance(BURSTY);
     // A script of faults refers to the nodes of the plan.
     if swarm.nodes && plan.min_node_count() < plan.nodes.len() && plan.nemesis_script.is_none() {
         choices.push(vary_nodes(plan, swarm, &mut stream("nodes")));
@@ -76,6 +79,7 @@ pub(super) fn vary_load(plan: &mut Plan, limits: &Limits) -> Vec<String> {
         add_calm_period(plan);
         let is_rate_open = swarm.rate || has_stalls && limits.is_official;
         plan.load.has_quiet_end = is_rate_open && !has_targets(plan);
+        plan.load.rereads = swarm != Swarm::NONE && !has_targets(plan);
     }
     choices
 }
@@ -128,7 +132,8 @@ fn vary_rate(plan: &mut Plan, random: &mut Random) -> String {
     let mut lowest = (plan.rate_hz / 4.0).max(enough).min(highest);
     if plan.load.is_aimed {
         lowest = lowest.max(AIMED_HZ.0);
-        highest = lowest.max(AIMED_HZ.1).max(plan.rate_hz);
+        let busiest = if plan.episodes.is_empty() { AIMED_HZ.1 } else { EPISODES_HZ };
+        highest = lowest.max(busiest).max(plan.rate_hz);
     }
     let rate_hz = match plan.has_fault(STALL) {
         true => {
@@ -160,6 +165,7 @@ fn vary_latency(plan: &mut Plan, random: &mut Random, long_tail: &mut Random) ->
     plan.latency.mean_ms = (share * bound_ms * 10.0).round() / 10.0;
     plan.latency.distribution = DISTRIBUTIONS[random.below(3) as usize];
     if long_tail.chance(0.25)
+        && plan.episodes.is_empty()
         && let Some(max_ms) = long_tail_limit_ms(plan)
     {
         let mean_ms = plan.latency.mean_ms.min(max_ms);

@@ -162,9 +162,10 @@ impl Turn<'_> {
     /// Varies the load of a plan whose faults are chosen, and adds commands to some plans.
     pub(super) fn finish(&self, mut plan: Plan, faults: impl IntoIterator<Item = String>) -> Draft {
         let Setup { base, limits, .. } = self.setup;
-        // The kills of a crash test must not wait for commands.
+        // The kills of a crash test must not wait for commands, and episodes have their own.
         let is_mixed = limits.commands_ruled_out_by.is_none()
             && !plan.load.is_crash_test
+            && plan.episodes.is_empty()
             && self.stream("operator").chance(WITH_COMMANDS)
             && base.has_operator_commands();
         if (is_mixed || base.has_fault(OPERATOR)) && !plan.has_fault(OPERATOR) {

@@ -83,14 +83,17 @@ fn build(plan: &Plan) -> Workload {
     let timeout_ms = (10.0 * plan.latency.mean_ms).max(1000.0);
     let client = KeyValueClient { timeout: Duration::from_secs_f64(timeout_ms / 1e3) };
     let deletes = plan.settings.fraction(&DELETES);
-    if plan.load.is_aimed || plan.load.is_contended {
-        let values = UniqueValues::new(deletes, plan.revision >= 4)
-            .with_short_lived_keys(!plan.load.is_aimed)
-            .with_single_writes(plan.load.is_aimed && reread::is_planned(plan));
-        return Workload::new(Reread::new(plan, values), client);
+    let generator: Box<dyn Generator> = if plan.load.is_aimed || plan.load.is_contended {
+        let values = UniqueValues::new(deletes, plan.revision >= 4);
+        Box::new(values.with_short_lived_keys(!plan.load.is_aimed))
+    } else {
+        let limit = if challenge::is_checked(plan) { OPERATIONS_PER_KEY } else { usize::MAX };
+        Box::new(Registers::new(plan, deletes, limit))
+    };
+    match reread::is_planned(plan) {
+        true => Workload::new(Reread::new(plan, deletes, generator), client),
+        false => Workload::new(generator, client),
     }
-    let max_operations = if challenge::is_checked(plan) { OPERATIONS_PER_KEY } else { usize::MAX };
-    Workload::new(Reread::new(plan, Registers::new(plan, deletes, max_operations)), client)
 }
 
 /// Groups of threads, each at work on one key at a time: half of a group reads, the others write

@@ -1,6 +1,6 @@
 //! Which threads are free to invoke an operation.
 
-use glomers_node::Random;
+use glomers_node::{Random, Time};
 
 /// The threads without an operation: a set with a constant-time random pick.
 #[derive(Debug, Clone)]
@@ -10,6 +10,15 @@ pub struct FreeThreads {
     position: Vec<usize>,
     /// The aim, and the number of nodes.
     favored: Option<(Aim, usize)>,
+    pub(crate) calm: Option<Calm>,
+}
+
+/// A period without faults, in which reads can show what the faults have done.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Calm {
+    pub(crate) since: Time,
+    /// Whether no further fault follows.
+    pub(crate) is_final: bool,
 }
 
 /// The load that an attack needs. A workload may ignore what is `wanted`.
@@ -25,6 +34,8 @@ pub(crate) enum Wanted {
     Reads,
     /// Changes of one key, without a rival on another node.
     Writes,
+    /// Many changes in a short time.
+    Backlog,
 }
 
 const BUSY: usize = usize::MAX;
@@ -34,7 +45,12 @@ const FAVOR: f64 = 0.7;
 impl FreeThreads {
     /// All of `count` threads, free.
     pub fn all(count: usize) -> Self {
-        Self { free: (0..count).collect(), position: (0..count).collect(), favored: None }
+        Self {
+            free: (0..count).collect(),
+            position: (0..count).collect(),
+            favored: None,
+            calm: None,
+        }
     }
 
     /// Makes [`pick`](Self::pick) favor the threads of one node, or of none.

@@ -93,6 +93,7 @@ impl<'a> Summary<'a> {
             GroupSummary::new(&[doubt.name().to_owned()], &group.sentence, &group.seeds)
         });
         let coverage = report.plan_coverage().map(|coverage| ("coverage", coverage.to_value()));
+        let coverage = coverage.or_else(|| Some(("recoveries", report.episodes()?.to_value())));
         let group = |(message, count): (&str, u64)| {
             Value::record([("message", Value::from(message)), ("count", count.into())])
         };

@@ -222,7 +222,7 @@ impl Sampler {
         let is_accepted = match self.search {
             Search::Races if is_rare => held < MAX_CONCURRENT,
             Search::Races => held == 0 && now_ns >= self.rest_until_ns,
-            Search::Effects | Search::Changes { .. } | Search::Off => held == 0,
+            _ => held == 0,
         };
         self.stalls += u64::from(is_accepted);
         self.deferred.extend((!is_accepted).then(|| site.clone()));

@@ -11,18 +11,21 @@
 //!
 //! A wrong inference only makes an attack less effective. It never affects a verdict.
 
+use std::cell::RefCell;
 use std::hash::BuildHasher;
+use std::rc::Rc;
 use std::time::Duration;
 use std::{fmt, mem};
 
 use glomers_node::Time;
 use glomers_protocol::{NodeId, RawValue};
 use glomers_world::{
-    Connection, ConnectionEvent, Datagram, DatagramEvent, MessageEnd, MessageEvent, Side,
+    Connection, ConnectionEvent, Datagram, DatagramEvent, MessageEnd, MessageEvent, Side, World,
 };
 use rustc_hash::{FxBuildHasher, FxHashMap};
 use serde::de::{Deserializer, MapAccess, Visitor};
 
+use crate::plan::Plan;
 use crate::run::rounds::{Exchanges, INSTANT, REACTION, Role};
 
 /// The number of follow-ups that a novel round can have.
@@ -33,18 +36,18 @@ const READABLE: usize = 3;
 /// A hash of a message's type and its true flags, such as `granted`. If the types seen so far don't
 /// tell messages apart, it includes the approximate size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(super) struct Kind(u64);
+pub(in crate::run::nemeses) struct Kind(u64);
 
 /// A novel message, a follow-up, or a reply to a rival. Nodes are given by their index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Signal {
+pub(in crate::run::nemeses) enum Signal {
     Round { node: usize, kind: Kind },
     Reply { src: usize, dest: usize, request: Kind },
     FollowUp { node: usize },
     Rivals { node: usize, first: usize },
 }
 
-pub(super) struct Traffic {
+pub(in crate::run::nemeses) struct Traffic {
     nodes: Vec<Node>,
     /// After this long, a kind is novel again.
     memory: Duration,
@@ -95,7 +98,32 @@ struct Node {
 }
 
 impl Traffic {
-    pub(super) fn new(ids: &[NodeId], memory: Duration) -> Self {
+    /// Watches the messages, connections and datagrams of `world`.
+    pub(in crate::run::nemeses) fn watch(
+        plan: &Plan,
+        world: &mut World,
+        memory: Duration,
+    ) -> Rc<RefCell<Self>> {
+        let mut traffic = Self::new(&plan.nodes, memory);
+        if plan.revision >= 4 {
+            // A sync may precede each reply, until the protocol turns out to mark its replies.
+            (traffic.reply_time, traffic.chains_follow_ups) = (REACTION, true);
+        }
+        let traffic = Rc::new(RefCell::new(traffic));
+        let watched = Rc::clone(&traffic);
+        world.watch(move |event| watched.borrow_mut().observe(event));
+        let watched = Rc::clone(&traffic);
+        world.watch_connections(move |now, connection, event| {
+            watched.borrow_mut().observe_connection(now, connection, *event);
+        });
+        let watched = Rc::clone(&traffic);
+        world.watch_datagrams(move |now, datagram, event| {
+            watched.borrow_mut().observe_datagram(now, datagram, event);
+        });
+        traffic
+    }
+
+    fn new(ids: &[NodeId], memory: Duration) -> Self {
         let node = |id: &NodeId| Node {
             id: id.clone(),
             activity: 0.0,
@@ -119,15 +147,6 @@ impl Traffic {
         }
     }
 
-    /// Allows for a sync before each reply, until the protocol turns out to mark its replies.
-    pub(super) fn expect_slow_replies(&mut self) {
-        self.reply_time = REACTION;
-    }
-
-    pub(super) fn chain_follow_ups(&mut self) {
-        self.chains_follow_ups = true;
-    }
-
     pub(super) fn forget_after(&mut self, memory: Duration) {
         self.memory = memory;
     }
@@ -141,12 +160,15 @@ impl Traffic {
         !self.signals.is_empty()
     }
 
-    pub(super) fn take_signals(&mut self) -> Vec<Signal> {
+    pub(in crate::run::nemeses) fn take_signals(&mut self) -> Vec<Signal> {
         mem::take(&mut self.signals)
     }
 
     /// The most active of the eligible nodes, and the peer that it last sent a request to.
-    pub(super) fn coordinator(&self, is_eligible: impl Fn(usize) -> bool) -> (usize, usize) {
+    pub(in crate::run::nemeses) fn coordinator(
+        &self,
+        is_eligible: impl Fn(usize) -> bool,
+    ) -> (usize, usize) {
         let eligible = self.nodes.iter().enumerate().filter(|(index, _)| is_eligible(*index));
         let busiest =
             eligible.max_by(|(_, one), (_, other)| one.activity.total_cmp(&other.activity));
@@ -163,7 +185,7 @@ impl Traffic {
             .then(|| self.counts.values().all(|other| *other <= 4 * count))
     }
 
-    pub(super) fn observe(&mut self, event: &MessageEvent<'_>) {
+    fn observe(&mut self, event: &MessageEvent<'_>) {
         let Some(link) = self.link(event.src, event.dest) else { return };
         let carrier = Carrier::Message(event.message);
         match event.end {
@@ -180,12 +202,7 @@ impl Traffic {
         }
     }
 
-    pub(super) fn observe_connection(
-        &mut self,
-        now: Time,
-        connection: &Connection,
-        event: ConnectionEvent,
-    ) {
+    fn observe_connection(&mut self, now: Time, connection: &Connection, event: ConnectionEvent) {
         let (ConnectionEvent::Sent { from, .. } | ConnectionEvent::Delivered { from, .. }) = event
         else {
             return;
@@ -201,12 +218,7 @@ impl Traffic {
         }
     }
 
-    pub(super) fn observe_datagram(
-        &mut self,
-        now: Time,
-        datagram: &Datagram,
-        event: &DatagramEvent,
-    ) {
+    fn observe_datagram(&mut self, now: Time, datagram: &Datagram, event: &DatagramEvent) {
         let Some(link) = self.link(&datagram.src, &datagram.dest) else { return };
         let carrier = Carrier::Datagram(datagram.number);
         match event {
@@ -443,7 +455,7 @@ mod tests {
     #[test]
     fn the_replies_to_one_round_cause_one_follow_up() {
         let mut cluster = Cluster::new();
-        cluster.0.chain_follow_ups();
+        cluster.0.chains_follow_ups = true;
         let (append, ack) = (r#"{"type":"append"}"#, r#"{"type":"append_ok","in_reply_to":1}"#);
         cluster.send(0, 0, &[1, 2], append);
         let follow_ups = [(10, 1), (20, 2), (30, 1)].map(|(ms, peer)| {

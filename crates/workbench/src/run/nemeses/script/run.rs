@@ -1,19 +1,19 @@
 //! The execution of a fault script.
 
-use std::cell::{LazyCell, RefCell};
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_node::Time;
-use glomers_protocol::{Header, NodeId, RawValue};
-use glomers_world::{ConnectionEvent, MessageEnd, MessageEvent, Side, World};
+use glomers_protocol::NodeId;
+use glomers_world::{ConnectionEvent, Side, World};
 
 use super::super::fault::Fault;
-use super::{Start, Statement, Trigger, TriggerEvent};
+use super::{Event, Start, Statement, Trigger, TriggerEvent};
 use crate::run::account::Omission;
 use crate::run::nemeses::{FaultContext, InjectionId, REACTION_TIME};
-use crate::run::requests::{self, Entry, MIN_WAIT};
+use crate::run::requests::{Entry, MIN_WAIT};
 
 /// The next action of a script.
 #[derive(Debug, Clone)]
@@ -73,21 +73,14 @@ impl ScriptRun {
         }
         if !run.waiting.borrow().statements.is_empty() {
             let waiting = Rc::clone(&run.waiting);
-            world.watch(move |event| waiting.borrow_mut().observe_message(event));
-            let waiting = Rc::clone(&run.waiting);
             let start = world.now();
-            requests::watch(world, move |entry| waiting.borrow_mut().observe_request(start, entry));
+            Event::watch(world, move |node, event| match event {
+                Event::Request(entry) => waiting.borrow_mut().observe_request(start, node, entry),
+                _ => waiting.borrow_mut().observe(node, 1, event),
+            });
             let waiting = Rc::clone(&run.waiting);
             world.watch_connections(move |now, connection, event| {
                 waiting.borrow_mut().observe_connection(now, connection.number, *event);
-            });
-            let waiting = Rc::clone(&run.waiting);
-            world.watch_logs(move |line| {
-                waiting.borrow_mut().observe(
-                    line.node,
-                    1,
-                    |event| matches!(event, TriggerEvent::Log(text) if line.text.contains(text)),
-                );
             });
         }
         run
@@ -99,7 +92,7 @@ impl ScriptRun {
             let index = context.cluster.index_of(node);
             let count = index.map_or(0, |index| context.cluster.sync_count(context.world, index));
             let new = count.saturating_sub(last.replace(count).unwrap_or(count));
-            self.waiting.borrow_mut().observe(node, new, |event| *event == TriggerEvent::Sync);
+            self.waiting.borrow_mut().observe(node, new, Event::Sync);
         }
     }
 
@@ -191,26 +184,9 @@ impl ScriptRun {
 }
 
 impl Waiting {
-    fn observe_message(&mut self, message: &MessageEvent<'_>) {
-        let node = if message.end == MessageEnd::Sent { message.src } else { message.dest };
-        // The body is parsed only if a statement waits for a message of this node.
-        let header = LazyCell::new(|| {
-            Header::parse(serde_json::from_str::<&RawValue>(message.body).ok()?).ok()
-        });
-        self.observe(node, 1, |event| {
-            matches!(event, TriggerEvent::Message(end, kind)
-                if *end == message.end && header.as_ref().is_some_and(|it| *kind == it.kind))
-        });
-    }
-
-    fn observe_request(&mut self, start: Time, entry: &Entry) {
+    fn observe_request(&mut self, start: Time, node: &NodeId, entry: &Entry) {
         let known = self.fired.len();
-        let (node, other) =
-            if entry.is_reply { (&entry.dest, &entry.src) } else { (&entry.src, &entry.dest) };
-        self.observe(node, 1, |event| {
-            matches!(event, TriggerEvent::Request { is_reply, words, peer }
-                if (*is_reply, peer) == (entry.is_reply, other) && entry.has_words(words))
-        });
+        self.observe(node, 1, Event::Request(entry));
         for statement in &mut self.fired[known..] {
             if let (Some(Fault::Connection(fault)), Some(number)) =
                 (&mut statement.fault, entry.connection)
@@ -234,9 +210,9 @@ impl Waiting {
     }
 
     /// Counts `count` events of a node for each trigger that matches them.
-    fn observe(&mut self, node: &NodeId, count: u64, is_match: impl Fn(&TriggerEvent) -> bool) {
+    fn observe(&mut self, node: &NodeId, count: u64, event: Event<'_>) {
         let fired = self.statements.extract_if(.., |(trigger, _)| {
-            if trigger.node == *node && is_match(&trigger.event) {
+            if trigger.node == *node && event.matches(&trigger.event) {
                 trigger.count = trigger.count.saturating_sub(count);
             }
             trigger.count == 0

@@ -8,8 +8,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::plan::episodes::{Point, Recovery};
 use crate::plan::service::{Survey, TestRule};
+use crate::plan::{KillStorage, Plan, PlannedHost};
 use crate::run::account::FileUse;
+use crate::run::nemeses::KILL;
 
 /// A server may go on starting for this long after it is ready.
 const START: Duration = Duration::from_millis(100);
@@ -31,9 +34,29 @@ pub struct Subject {
     pub(crate) test_rules: BTreeSet<TestRule>,
     /// Its points, if faults may be planned there.
     pub(crate) survey: Option<Survey>,
+    /// For each role with replicas, its routine and then its recoveries.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) recoveries: Vec<RecoveryPoints>,
+}
+
+/// The points of one recovery, in their order.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct RecoveryPoints {
+    pub(crate) role: String,
+    pub(crate) recovery: Recovery,
+    pub(crate) points: Vec<Point>,
+    /// False if there are too many, or if the cluster broke before this recovery.
+    pub(crate) is_whole: bool,
 }
 
 impl Subject {
+    /// Whether a host must survive the kills of a plan, also together with its peers.
+    pub(crate) fn survives_kills(&self, plan: &Plan, host: &PlannedHost) -> bool {
+        self.durable_roles.contains_key(&host.role)
+            && host.accepts(KILL)
+            && plan.nemesis_kill_storage != KillStorage::Lost
+    }
+
     /// Adds a host that had served operations for `uptime` when it was killed.
     pub(super) fn add_restart(&mut self, role: &str, used: &FileUse, uptime: Duration) {
         let recovered = used.recovered.iter().flatten();

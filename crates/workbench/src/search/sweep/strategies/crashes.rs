@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use super::Strategy;
 use crate::plan::Plan;
-use crate::run::nemeses::KILL;
-use crate::search::sweep::promise::is_consensus;
+use crate::run::nemeses::{KILL, STALL};
+use crate::search::sweep::promise::{is_accepted, is_consensus};
+use crate::search::sweep::setup::Setup;
 use crate::search::sweep::turn::{Draft, POWER_FAILURE, Turn, describe_faults};
 
 pub(super) const STRATEGY: Strategy = Strategy {
@@ -27,6 +28,10 @@ fn plan(turn: &Turn<'_>) -> Draft {
     if turn.cycle(&[true, false]) {
         turn.cut_power(&mut plan);
     }
+    // A thread can then stall between two instructions, while another saves its half-done work.
+    let Setup { limits, subject, .. } = turn.setup;
+    let may_stall = limits.stalls_ruled_out_by.is_none() && is_accepted(&plan, STALL);
+    plan.stalls_threads |= may_stall && subject.has_threads && turn.cycle(&[false, true, false]);
     // A single node needs no election.
     let is_quick = plan.nodes.len() == 1 || plan.has_test();
     crash_test(turn, plan, |interval| if is_quick { interval / 4 } else { interval })

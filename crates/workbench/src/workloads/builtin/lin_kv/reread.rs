@@ -1,68 +1,153 @@
-//! Ends a seed of a sweep by reading every key at every node.
+//! Keeps lost data visible in the seeds of a sweep.
 //!
-//! The workload soon stops using a key, and a node may lose its value much later, in a crash or
-//! while it catches up. Otherwise no client would notice.
+//! If a replica loses a change, the next change of that key covers the loss. And the workload soon
+//! stops using a key, although a node may lose its value much later. So some keys are written only
+//! once, and after the faults, every key is read at every node. That ends the run.
 
 use std::collections::BTreeSet;
 
-use glomers_node::Time;
+use glomers_check::OperationKind;
 
+use crate::workloads::generator::{AFTER_FAULTS, Calm, Wanted};
 use crate::workloads::prelude::*;
 
-/// The fraction of the period without faults that the reads get. Nodes recover during the rest.
-const SHARE: f64 = 0.2;
+/// The fraction of the operations that are the only write of their key. An episode has few
+/// operations, of which one must be such a write.
+const SINGLE_WRITES: f64 = 0.08;
+const SINGLE_WRITES_IN_EPISODES: f64 = 0.2;
+/// The first of those keys. The value of each is the key itself.
+const SINGLE_KEYS: u64 = 1_000;
+/// In a backlog, each thread overwrites a key of its own, which keeps the history easy to check.
+const BACKLOG_KEYS: usize = 100_000;
 
 pub(super) struct Reread<G> {
     inner: G,
-    /// `None` once the reads have begun, or if the plan has none.
-    due: Option<Time>,
-    /// The keys that an operation may have changed.
+    single_writes: f64,
+    /// The fraction of those that delete the previous one instead.
+    deletes: f64,
+    next_value: u64,
+    /// The key of the last single write, unless it was deleted.
+    single_key: Option<u64>,
+    /// The keys that an operation may have changed: all, and those since the last reads began.
     changed: BTreeSet<i128>,
-    /// For each node, the keys that are left to read. The last one is next.
-    unread: Vec<Vec<i128>>,
+    recent: BTreeSet<i128>,
+    calm: Option<Calm>,
+    nodes: Vec<Node>,
+    /// The key that each thread is rereading.
+    reading: Vec<Option<i128>>,
+}
+
+#[derive(Clone, Default)]
+struct Node {
+    /// Whether it has served its last operation. Otherwise reads would be wasted.
+    is_serving: bool,
+    unread: BTreeSet<i128>,
+}
+
+/// Whether a run of this plan has these writes and reads.
+pub(super) fn is_planned(plan: &Plan) -> bool {
+    plan.load.rereads || plan.load.has_quiet_end && plan.revision >= 5
 }
 
 impl<G> Reread<G> {
-    pub(super) fn new(plan: &Plan, inner: G) -> Self {
-        let start = Time::ZERO + plan.time_limit.saturating_sub(plan.liveness.mul_f64(SHARE));
+    pub(super) fn new(plan: &Plan, deletes: f64, inner: G) -> Self {
+        let has_episodes = !plan.episodes.is_empty();
         Self {
             inner,
-            due: is_planned(plan).then_some(start),
+            single_writes: if has_episodes { SINGLE_WRITES_IN_EPISODES } else { SINGLE_WRITES },
+            deletes,
+            next_value: SINGLE_KEYS,
+            single_key: None,
             changed: BTreeSet::new(),
-            unread: vec![Vec::new(); plan.endpoints().len()],
+            recent: BTreeSet::new(),
+            calm: None,
+            nodes: vec![Node::default(); plan.endpoints().len()],
+            reading: vec![None; plan.concurrency],
         }
+    }
+
+    /// Begins the reads of a period without faults.
+    fn begin(&mut self, calm: Calm) {
+        let recent = std::mem::take(&mut self.recent);
+        for node in &mut self.nodes {
+            node.is_serving = false;
+            node.unread.extend(if calm.is_final { &self.changed } else { &recent });
+        }
+    }
+
+    fn is_all_read(&self) -> bool {
+        self.nodes.iter().all(|node| node.is_serving && node.unread.is_empty())
+            && self.reading.iter().all(Option::is_none)
     }
 }
 
-/// Whether a run of this plan ends with these reads.
-pub(super) fn is_planned(plan: &Plan) -> bool {
-    plan.load.has_quiet_end && plan.revision >= 5
+fn request(
+    thread: usize,
+    f: &'static str,
+    key: impl Into<Value>,
+    value: Value,
+) -> OperationRequest {
+    OperationRequest::new(thread, f, Value::Vector(vec![key.into(), value]))
 }
 
 impl<G: Generator> Generator for Reread<G> {
     fn next(&mut self, context: &mut Context<'_>) -> Next {
-        self.inner.next(context)
+        let wanted = context.free.wanted();
+        let is_own = wanted == Some(Wanted::Backlog)
+            || wanted.is_none()
+                && context.free.count() > 0
+                && context.free.calm.is_none_or(|calm| !calm.is_final)
+                && context.random.chance(self.single_writes);
+        if !is_own {
+            return self.inner.next(context);
+        }
+        let Some(thread) = context.free.pick(context.random) else { return Next::WhenFree };
+        let value = self.next_value;
+        self.next_value += 1;
+        Next::Operation(if wanted.is_some() {
+            request(thread, "write", BACKLOG_KEYS + thread, value.into())
+        } else if let Some(key) = self.single_key.take_if(|_| context.random.chance(self.deletes)) {
+            request(thread, "delete", key, Value::Nil)
+        } else {
+            request(thread, "write", *self.single_key.insert(value), value.into())
+        })
     }
 
     fn next_unpaced(&mut self, context: &Context<'_>) -> Option<OperationRequest> {
-        if self.due.take_if(|due| *due <= context.now).is_some() {
-            self.unread.fill(self.changed.iter().copied().collect());
+        let calm = context.free.calm?;
+        if self.calm.replace(calm) != Some(calm) {
+            self.begin(calm);
         }
-        let node_count = self.unread.len();
-        self.unread.iter_mut().enumerate().filter(|(_, keys)| !keys.is_empty()).find_map(
-            |(node, keys)| {
-                let mut threads = (node..context.processes.len()).step_by(node_count);
-                let thread = threads.find(|thread| context.free.contains(*thread))?;
-                let value = Value::Vector(vec![Value::Int(keys.pop()?), Value::Nil]);
-                Some(OperationRequest::new(thread, "read", value))
-            },
-        )
+        let mut free = (0..self.reading.len()).filter(|thread| context.free.contains(*thread));
+        if calm.is_final && context.now >= calm.since + AFTER_FAULTS && self.is_all_read() {
+            return Some(request(free.next()?, "read", 0_u64, Value::Nil).into_last());
+        }
+        let count = self.nodes.len();
+        free.find_map(|thread| {
+            let node = Some(&mut self.nodes[thread % count]).filter(|node| node.is_serving)?;
+            let key = *self.reading[thread].insert(node.unread.pop_last()?);
+            Some(request(thread, "read", Value::Int(key), Value::Nil))
+        })
     }
 
     fn observe(&mut self, thread: usize, operation: &Operation) {
-        if self.due.is_some() && operation.is_invoke() && operation.f != "read" {
-            self.changed.extend(operation.value.as_sequence().and_then(|it| it.first()?.as_int()));
-        }
         self.inner.observe(thread, operation);
+        if operation.is_invoke() {
+            return;
+        }
+        let index = thread % self.nodes.len();
+        let node = &mut self.nodes[index];
+        node.is_serving = operation.is_ok() || operation.is_refused();
+        node.unread.extend(self.reading[thread].take().filter(|_| !node.is_serving));
+        if operation.f != "read"
+            && operation.kind != OperationKind::Fail
+            && let Some(key) = operation.value.as_sequence().and_then(|it| it.first()?.as_int())
+        {
+            self.recent.insert(key);
+            // The write may have been in progress when the reads began.
+            if self.changed.insert(key) && self.calm.is_some_and(|calm| calm.is_final) {
+                self.nodes.iter_mut().for_each(|node| _ = node.unread.insert(key));
+            }
+        }
     }
 }

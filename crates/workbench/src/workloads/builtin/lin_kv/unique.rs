@@ -6,9 +6,6 @@
 //!
 //! Even a unique write hides a lost update if it times out, since it may have taken effect later.
 //! So most keys are *chains*: once they have a value, only compare-and-sets change them.
-//!
-//! If one replica misses a change, the next change of that key may repair it. So some keys are
-//! written only once, and read at the end of the run.
 
 use glomers_check::OperationKind;
 
@@ -28,10 +25,6 @@ const KEYS_PER_OVERWRITTEN: u64 = 4;
 const REVISITS: f64 = 0.15;
 /// How many of a register's last retired keys they choose from.
 const REVISITED_KEYS: u64 = 5;
-/// The fraction of the operations that are the only write of their key.
-const SINGLE_WRITES: f64 = 0.08;
-/// The key of such a write is its value plus this.
-const SINGLE_KEYS: u64 = 1_000;
 
 pub(super) struct UniqueValues {
     registers: [Register; 2],
@@ -42,9 +35,6 @@ pub(super) struct UniqueValues {
     /// keys get some reads.
     is_skewed: bool,
     has_short_lived_keys: bool,
-    has_single_writes: bool,
-    /// The key of the last single write, unless it was deleted.
-    single_key: Option<u64>,
 }
 
 struct Register {
@@ -83,30 +73,11 @@ impl UniqueValues {
             deletes,
             is_skewed,
             has_short_lived_keys: false,
-            has_single_writes: false,
-            single_key: None,
         }
     }
 
     pub(super) fn with_short_lived_keys(self, has_short_lived_keys: bool) -> Self {
         Self { has_short_lived_keys, ..self }
-    }
-
-    pub(super) fn with_single_writes(self, has_single_writes: bool) -> Self {
-        Self { has_single_writes, ..self }
-    }
-
-    /// The only write of a new key, or the deletion of the previous one.
-    fn next_single_write(&mut self, thread: usize, random: &mut Random) -> OperationRequest {
-        let (f, key, argument) = match self.single_key.take_if(|_| random.chance(self.deletes)) {
-            Some(key) => ("delete", key, Value::Nil),
-            None => {
-                self.last_value += 1;
-                let key = *self.single_key.insert(SINGLE_KEYS + self.last_value);
-                ("write", key, Value::from(self.last_value))
-            }
-        };
-        OperationRequest::new(thread, f, Value::Vector(vec![key.into(), argument]))
     }
 
     /// A change of the busier key, which succeeds if the earlier ones do.
@@ -130,9 +101,6 @@ impl Generator for UniqueValues {
             return Next::Operation(self.next_change(thread));
         }
         self.registers[1].pending = None;
-        if self.has_single_writes && wanted.is_none() && context.random.chance(SINGLE_WRITES) {
-            return Next::Operation(self.next_single_write(thread, context.random));
-        }
         let choices = if self.is_skewed { 4 } else { 2 };
         let register = &self.registers[context.random.below(choices).min(1) as usize];
         if self.is_skewed && register.key >= 2 && context.random.chance(REVISITS) {

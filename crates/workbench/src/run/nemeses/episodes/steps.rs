@@ -1,0 +1,154 @@
+//! The steps of an episode, for a given cast.
+//!
+//! ```text
+//!                 opening          recovery   strike   takeover
+//! subject   away  ##############              (kill)
+//! spares    away          (###################)
+//! partners  away                                       ########
+//! ```
+//!
+//! In the takeover, the hosts that know least have to form the majority.
+
+use std::time::Duration;
+
+use glomers_protocol::NodeId;
+
+use crate::plan::episodes::{Episode, Recovery, Strike};
+
+/// A stage lasts for this many successful writes. A few are in flight when it begins.
+pub(super) const WRITES: u32 = 8;
+/// A leader gets this long to accept writes that it can't commit, or to step down.
+const WITHOUT_MAJORITY: Duration = Duration::from_millis(300);
+/// A killed subject is down for at least this long.
+const DOWNTIME: Duration = Duration::from_millis(10);
+/// A server may reply to a command first, and do the work afterward.
+const AFTERMATH: Duration = Duration::from_millis(200);
+
+/// The hosts of an episode.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Cast {
+    /// The subject, which recovers; its partners, beginning with the leader; further hosts that
+    /// these need for a majority; and the spares, which they don't need.
+    pub(super) hosts: Vec<NodeId>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Step {
+    /// Cuts hosts off, or kills them if they accept no partition.
+    Remove(Vec<NodeId>),
+    Kill(Vec<NodeId>),
+    /// Ends the removal or the kill of these hosts.
+    Return(Vec<NodeId>),
+    Reset(NodeId),
+    Run(String, NodeId),
+    /// From now on, the episode's point on one of these hosts skips ahead to the strike.
+    Watch(Vec<NodeId>),
+    Await(Progress),
+    Sleep(Duration),
+    /// Continues with [`Cast::closing`].
+    Strike,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Progress {
+    /// This many writes succeed at the hosts that are present.
+    Writes(u32),
+    /// The same, at a high rate.
+    Backlog(u32),
+    /// The hosts that are present serve requests again.
+    Service,
+    /// The operator command ends.
+    Command,
+    /// All hosts serve requests again, and have time for the reads that show what is lost.
+    Calm,
+}
+
+impl Cast {
+    /// Casts at least two hosts.
+    pub(super) fn new(recovery: &Recovery, leader: NodeId, mut hosts: Vec<NodeId>) -> Self {
+        let position = match recovery {
+            Recovery::Failover => hosts.len(),
+            Recovery::Command(_) => 0,
+            _ => 1,
+        };
+        hosts.insert(position, leader);
+        Self { hosts }
+    }
+
+    /// Makes the host that has reached the point the subject.
+    pub(super) fn focus(&mut self, subject: &NodeId) {
+        if let Some(index) = self.hosts.iter().position(|host| host == subject) {
+            self.hosts.swap(0, index);
+        }
+    }
+
+    /// The subject, the partners and the spares. There are as many partners as spares can replace.
+    fn groups(&self) -> [Vec<NodeId>; 3] {
+        let (hosts, count) = (&self.hosts, (self.hosts.len() - 1) / 2);
+        [&hosts[..1], &hosts[1..=count.max(1)], &hosts[hosts.len() - count..]].map(<[_]>::to_vec)
+    }
+
+    /// The steps up to the strike.
+    pub(super) fn opening(&self, episode: &Episode) -> Vec<Step> {
+        use Step::{Await, Kill, Remove, Return, Run, Sleep, Watch};
+        let [subject, partners, spares] = self.groups();
+        let writes = || Await(Progress::Writes(WRITES));
+        let backlog = Await(Progress::Backlog(episode.backlog));
+        let run = |name: &String, host: &NodeId| {
+            [Run(name.clone(), host.clone()), Await(Progress::Command), Sleep(AFTERMATH)]
+        };
+        let mut steps = Vec::new();
+        match &episode.recovery {
+            Recovery::Routine => steps.extend([Watch(self.hosts.clone()), writes(), writes()]),
+            Recovery::Failover => {
+                let (others, old) = self.hosts.split_at(self.hosts.len() - spares.len().max(1));
+                steps.extend([Remove(old.to_vec()), Watch(others.to_vec()), writes()]);
+            }
+            Recovery::Command(name) => {
+                if episode.has_bare_majority {
+                    steps.extend([Remove(spares), writes()]);
+                }
+                steps.extend([backlog, Watch(subject.clone())]);
+                steps.extend(run(name, &subject[0]));
+            }
+            recovery @ (Recovery::Restart | Recovery::Rejoin | Recovery::RejoinAfter(_)) => {
+                let outage = if *recovery == Recovery::Restart { Kill } else { Remove };
+                steps.extend([outage(subject.clone()), backlog, writes()]);
+                if let Recovery::RejoinAfter(name) = recovery {
+                    steps.extend(run(name, &partners[0]));
+                }
+                if episode.has_bare_majority {
+                    steps.extend([Remove(spares), Sleep(WITHOUT_MAJORITY)]);
+                }
+                steps.extend([Watch(subject.clone()), Return(subject), Await(Progress::Service)]);
+            }
+        }
+        steps.push(Step::Strike);
+        steps
+    }
+
+    /// The strike, the takeover, and the return of all hosts.
+    pub(super) fn closing(&self, episode: &Episode) -> Vec<Step> {
+        use Step::{Await, Kill, Remove, Reset, Return, Sleep};
+        let [subject, partners, spares] = self.groups();
+        let writes = || Await(Progress::Writes(WRITES));
+        let are_spares_away = episode.has_bare_majority || episode.recovery == Recovery::Failover;
+        let mut steps = match episode.strike {
+            None => Vec::new(),
+            Some(Strike::Kill) => {
+                vec![Kill(subject.clone()), Return(spares.clone()), writes(), Remove(partners)]
+            }
+            Some(Strike::KillWithLeader) => {
+                vec![Kill(subject.clone()), Kill(partners), Sleep(DOWNTIME)]
+            }
+            Some(Strike::LosePeer) if are_spares_away => vec![Remove(partners)],
+            Some(Strike::LosePeer) => vec![Remove(spares.clone()), writes(), Remove(partners)],
+            Some(Strike::Reset) => vec![Reset(subject[0].clone()), writes(), Remove(partners)],
+        };
+        if episode.strike.is_some() {
+            steps.extend([Return(subject), Return(spares), writes()]);
+        }
+        steps.extend([Return(self.hosts.clone()), Await(Progress::Calm)]);
+        steps
+    }
+}

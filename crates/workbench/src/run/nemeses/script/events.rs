@@ -1,0 +1,64 @@
+//! The events of hosts that a fault can wait for, in a script or in an episode.
+
+use std::rc::Rc;
+
+use glomers_protocol::{Header, NodeId, RawValue};
+use glomers_world::{MessageEnd, MessageEvent, World};
+
+use super::TriggerEvent;
+use crate::run::requests::{self, Entry};
+
+/// Something that a host has just done.
+#[derive(Clone, Copy)]
+pub(in crate::run::nemeses) enum Event<'a> {
+    Message(&'a MessageEvent<'a>),
+    /// It has sent a request or its reply.
+    Request(&'a Entry),
+    Log(&'a str),
+    /// The world does not report these, so the caller counts them.
+    Sync,
+}
+
+impl Event<'_> {
+    /// Reports each event from now on, with its host.
+    pub(in crate::run::nemeses) fn watch(
+        world: &mut World,
+        see: impl Fn(&NodeId, Event<'_>) + 'static,
+    ) {
+        let see_log = Rc::new(see);
+        let (see_message, see_request) = (Rc::clone(&see_log), Rc::clone(&see_log));
+        world.watch(move |message| {
+            let node = if message.end == MessageEnd::Sent { message.src } else { message.dest };
+            see_message(node, Event::Message(message));
+        });
+        requests::watch(world, move |entry| {
+            see_request(
+                if entry.is_reply { &entry.dest } else { &entry.src },
+                Event::Request(entry),
+            );
+        });
+        world.watch_logs(move |line| see_log(line.node, Event::Log(line.text)));
+    }
+
+    /// Whether a trigger of its host waits for it.
+    pub(in crate::run::nemeses) fn matches(self, awaited: &TriggerEvent) -> bool {
+        match (self, awaited) {
+            (Self::Message(message), TriggerEvent::Message(end, kind)) => {
+                message.end == *end && self.message_type().as_ref() == Some(kind)
+            }
+            (Self::Request(entry), TriggerEvent::Request { is_reply, words, peer }) => {
+                let other = if entry.is_reply { &entry.src } else { &entry.dest };
+                (*is_reply, peer) == (entry.is_reply, other) && entry.has_words(words)
+            }
+            (Self::Log(line), TriggerEvent::Log(text)) => line.contains(text),
+            (Self::Sync, TriggerEvent::Sync) => true,
+            _ => false,
+        }
+    }
+
+    pub(in crate::run::nemeses) fn message_type(self) -> Option<String> {
+        let Self::Message(message) = self else { return None };
+        let body = serde_json::from_str::<&RawValue>(message.body).ok()?;
+        Some(Header::parse(body).ok()?.kind.to_string())
+    }
+}

@@ -1,0 +1,172 @@
+//! Observes each recovery of a cluster once, and finds its points.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use glomers_world::Latency;
+
+use super::subject::{RecoveryPoints, Subject};
+use crate::executor::{ExecuteError, Executor, Job};
+use crate::plan::episodes::{Episode, Episodes, Point, Recovery};
+use crate::plan::{Load, Plan, numbered_nodes};
+use crate::run::CheckedPlan;
+use crate::run::nemeses::ADVERSARY;
+use crate::search::sweep::limits::Limits;
+use crate::search::sweep::promise::replicas;
+
+const NODES: usize = 3;
+const CLIENTS_PER_NODE: usize = 5;
+const RATE_HZ: f64 = 15.0;
+/// Without latency, many steps of a recovery would have the same time.
+const LATENCY_MS: f64 = 2.0;
+/// The range of the length of the text that identifies a line of a log.
+const PHRASE_CHARS: (usize, usize) = (6, 60);
+/// How many lines and sends of one recovery are points.
+const MAX_POINTS: usize = 40;
+
+/// The points of all recoveries. `plan` has no faults.
+pub(super) fn survey(
+    mut plan: Plan,
+    limits: &Limits,
+    subject: &Subject,
+    executor: &Executor<'_>,
+) -> Result<Vec<RecoveryPoints>, ExecuteError> {
+    if limits.swarm.nodes && plan.min_node_count() <= NODES && NODES < plan.nodes.len() {
+        plan.nodes = numbered_nodes(NODES);
+    }
+    let episodes = Episodes::new(episodes(&plan, subject), plan.recovery);
+    if episodes.is_empty() {
+        return Ok(Vec::new());
+    }
+    let plan = CheckedPlan::new(Plan {
+        concurrency: CLIENTS_PER_NODE * plan.endpoints().len(),
+        rate_hz: RATE_HZ,
+        latency: if plan.latency.is_none() {
+            Latency::constant_ms(LATENCY_MS)
+        } else {
+            plan.latency
+        },
+        time_limit: episodes.time_limit(),
+        recovery: Duration::ZERO,
+        nemesis: vec![ADVERSARY.to_owned()],
+        episodes,
+        load: Load { is_aimed: true, ..Load::default() },
+        fail_fast: false,
+        seed: 0,
+        ..plan
+    })?;
+    let outcomes = executor.run(Job::new(&plan))?.conclusion.facts.account.episodes;
+    let (mut routine, mut rejoin, mut all) = (Known::default(), Known::default(), Vec::new());
+    for (index, Episode { role, recovery, .. }) in plan.episodes.list.iter().enumerate() {
+        let mut known = match recovery {
+            Recovery::Routine => Known::default(),
+            Recovery::RejoinAfter(_) => rejoin.clone(),
+            _ => routine.clone(),
+        };
+        let events = outcomes.get(index).map_or(&[][..], |outcome| &outcome.events);
+        let mut points = known.add(events);
+        match recovery {
+            Recovery::Routine => routine = known,
+            Recovery::Rejoin => rejoin = known,
+            Recovery::RejoinAfter(_) => points.retain(|point| !rejoin.0.contains(point)),
+            _ => {}
+        }
+        let others = |point: &Point| !matches!(point, Point::Call(..));
+        let mut count = 0;
+        points.retain(|point| {
+            count += usize::from(others(point));
+            !others(point) || count <= MAX_POINTS
+        });
+        let is_whole = count <= MAX_POINTS && index < outcomes.len();
+        let (role, recovery) = (role.clone(), recovery.clone());
+        all.push(RecoveryPoints { role, recovery, points, is_whole });
+    }
+    Ok(all)
+}
+
+/// Each recovery of each role with several hosts.
+fn episodes(plan: &Plan, subject: &Subject) -> Vec<Episode> {
+    let mut episodes = Vec::new();
+    for host in replicas(plan) {
+        let (may_cut, may_kill) = (host.accepts("partition"), subject.survives_kills(plan, &host));
+        let mut recoveries = vec![Recovery::Routine];
+        recoveries.extend(may_cut.then_some(Recovery::Rejoin));
+        recoveries.extend(may_kill.then_some(Recovery::Restart));
+        recoveries.push(Recovery::Failover);
+        for command in plan.operator_commands().unwrap_or_default() {
+            if command.hosts.contains(&host.name) {
+                let kinds = [Recovery::Command, Recovery::RejoinAfter];
+                recoveries.extend(kinds.map(|kind| kind(command.name.clone())));
+            }
+        }
+        if may_cut || may_kill {
+            episodes.extend(recoveries.into_iter().map(|it| Episode::observing(&host.role, it)));
+        }
+    }
+    episodes
+}
+
+/// The events that have been seen, with each phrase of a log by itself.
+#[derive(Clone, Default)]
+struct Known(BTreeSet<Point>);
+
+impl Known {
+    /// Adds the events of a recovery, and returns its points: the calls, the first sends and the
+    /// new lines. A fault can only follow all sends and lines of an instant, so one stands for all.
+    fn add(&mut self, events: &[(Duration, Point)]) -> Vec<Point> {
+        let (mut points, mut last) = (Vec::new(), None);
+        for (at, event) in events {
+            let new = match event {
+                Point::Log(line) => {
+                    let new = phrases(line).filter(|it| self.0.insert(Point::Log(it.clone())));
+                    new.max_by_key(String::len).map(Point::Log)
+                }
+                _ => {
+                    self.0.insert(event.clone());
+                    (!points.contains(event)).then(|| event.clone())
+                }
+            };
+            let is_call = matches!(event, Point::Call(..));
+            points.extend(new.filter(|_| is_call || last.replace(at) != Some(at)));
+        }
+        points
+    }
+}
+
+/// The constant parts of a line: the runs of words without digits.
+fn phrases(line: &str) -> impl Iterator<Item = String> {
+    let parts = line.split(|it: char| !it.is_alphanumeric() && !" _-".contains(it));
+    parts.flat_map(|part| {
+        let words = Vec::from_iter(part.split(' '));
+        let runs = words.split(|word| word.contains(|it: char| it.is_ascii_digit()));
+        let phrases = runs.map(|words| {
+            String::from_iter(words.join(" ").trim_matches([' ', '-']).chars().take(PHRASE_CHARS.1))
+        });
+        Vec::from_iter(phrases.filter(|phrase| phrase.len() >= PHRASE_CHARS.0))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_point_is_a_call_or_the_first_new_event_of_an_instant() {
+        let log = |text: &str| Point::Log(text.to_owned());
+        let (sync, append) = (Point::Call("fsync(wal)".into(), 0), Point::Message("append".into()));
+        let timed = |events: &[(u64, Point)]| {
+            Vec::from_iter(events.iter().map(|it| (Duration::from_millis(it.0), it.1.clone())))
+        };
+        let mut known = Known::default();
+        known.add(&timed(&[(0, log("applied entry 7")), (1, sync.clone()), (2, append)]));
+        let points = known.add(&timed(&[
+            (3, log("applied entry 8")),
+            (4, log(r#"{"ts":"10:04","msg":"4f3a became follower of db-2"}"#)),
+            (4, log("opened the journal")),
+            (4, sync.clone()),
+            (5, log("91bc became follower of db-3")),
+            (6, Point::Message("vote".into())),
+        ]));
+        assert_eq!(points, [log("became follower of"), sync, Point::Message("vote".into())]);
+    }
+}
