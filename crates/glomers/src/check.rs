@@ -283,8 +283,12 @@ fn examine(
     // Operations that were still open when the recording stopped may be missing, even from the
     // beginning.
     examination.needs_the_end |= layout.is_some_and(Layout::is_by_time);
+    let initial = zero.or(question.initial.as_ref()).cloned().unwrap_or_default();
+    let doubt = examination.guess.doubt(&recognition, &initial);
     let zero = examination.zero.as_ref().and_then(|zero| zero.get().cloned());
     let zero = zero.filter(|zero| question.initial.as_ref().is_none_or(|initial| initial == zero));
+    // The next pass decides if the odd value may stand for a missing one.
+    examination.doubt = doubt.filter(|_| zero.is_none());
     let mut answer = examination.finish(path, damage, refuted, layout, metadata.seed);
     let indices = layout.map_or(&[][..], Layout::recorded_indices);
     if !indices.is_sorted() {

@@ -4,8 +4,11 @@
 //! the first operations. Counting continues to the end: if later operations contradict the guess,
 //! the verdict is dropped.
 
+mod fit;
+
 use std::collections::BTreeSet;
 
+use self::fit::Fit;
 use crate::formats::Format;
 use crate::registry::Keys;
 use crate::{Name, Operation, Value};
@@ -42,6 +45,8 @@ pub struct Recognition {
     has_keyed_read: bool,
     /// Whether every add so far has had a pair. `None` before the first one.
     adds_pairs: Option<bool>,
+    /// The shapes of whole values, of the second halves of pairs, and of micro-operations.
+    fits: [Fit; 3],
 }
 
 /// What is known from micro-operations.
@@ -86,6 +91,15 @@ impl Recognition {
             self.functions.insert(operation.f.clone());
         }
         self.transactions.observe(operation);
+        let [whole, keyed, steps] = &mut self.fits;
+        whole.observe(operation, &operation.value);
+        if let Some([_, .., value]) = operation.value.as_sequence() {
+            keyed.observe(operation, value);
+        }
+        if !self.transactions.has_others || matches!(operation.f.as_str(), "send" | "poll" | "txn")
+        {
+            steps.observe_steps(operation);
+        }
         if operation.is_invoke() {
             self.observe_invocation(operation);
         } else if operation.is_ok() && operation.f == "read" {
@@ -183,6 +197,21 @@ impl Recognition {
             |allowed: &[&str]| self.functions.iter().all(|function| allowed.contains(&&**function));
         let may_be_set = only(&["add", "read"]) && !self.reads().is_decisive();
         may_have_keys || may_be_lists || may_be_set
+    }
+
+    /// A clause on how the values differ from the model of a checker that [`kind`](Self::kind) has
+    /// returned, if they do. `keys` and `initial` are that checker's options.
+    pub fn misfit(&self, checker: &str, keys: Keys, initial: &Value) -> Option<String> {
+        let [whole, keyed, steps] = &self.fits;
+        let values = if keys == Keys::InValue { keyed } else { whole };
+        match checker {
+            "causal" => None,
+            "list-append" | "rw-register" | "kafka" => {
+                steps.misfit(checker == "list-append", initial)
+            }
+            "bank" => values.ignored_value(),
+            _ => values.misfit(matches!(checker, "set-full" | "broadcast" | "log"), initial),
+        }
     }
 
     /// The checker that fits, and why.

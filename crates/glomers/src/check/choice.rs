@@ -53,6 +53,16 @@ impl Choice {
 }
 
 impl Guess {
+    /// Why a violation would prove nothing, if the checker is a guess that the values don't fit.
+    pub(super) fn doubt(&self, all: &Recognition, initial: &Value) -> Option<String> {
+        let checker = self.checker?;
+        let misfit = all.misfit(checker, self.keys.unwrap_or(Keys::None), initial)?;
+        Some(format!(
+            "The operations' names suggest the checker {checker}, but {misfit}. If that checker \
+             is right, the history is invalid, and `--checker {checker}` shows why."
+        ))
+    }
+
     /// Checks the guess against the whole history.
     ///
     /// # Errors

@@ -40,6 +40,8 @@ pub(super) struct Examination {
     /// The node of each client, if the history is that of a run.
     assignment: Option<Assignment>,
     pub(super) guess: Guess,
+    /// Why a violation would prove nothing.
+    pub(super) doubt: Option<String>,
     counts: OperationCounts,
 }
 
@@ -64,6 +66,7 @@ impl Examination {
             general: choice.general.into_iter().map(guarded).collect(),
             workload: Guarded::new(choice.checker),
             coverage: choice.coverage,
+            doubt: None,
             types: Types::new(keys),
             records: Records::default(),
             hints: Hints::default(),
@@ -127,6 +130,10 @@ impl Examination {
             true => Some((client, format!("client {}", self.records.name_of(client)?))),
             false => Some((client, "a client".to_owned())),
         });
+        if let Some(doubt) = self.doubt.filter(|_| workload.validity == Validity::Invalid) {
+            workload = Verdict::unknown(doubt);
+            workload.findings.extend(std::mem::take(&mut self.types).into_finding());
+        }
         let findings = &mut workload.findings;
         findings.retain(|finding| finding.upstream_validity().is_none() || !self.has_dead_node);
         if workload.validity == Validity::Invalid {

@@ -5,6 +5,7 @@
 
 mod broken;
 mod endless;
+mod inference;
 mod keys;
 mod layouts;
 mod recorded;

@@ -1,0 +1,84 @@
+//! A checker that was only inferred rejects no history whose values don't fit its model.
+
+use crate::support::Sandbox;
+
+/// For each checker, a wrong history that fits it, and correct ones of other models. An operation
+/// is `F ARGUMENT > RESULT`, or `F ARGUMENT` if it returns its argument.
+const HISTORIES: &[(&str, &str, &[&str])] = &[
+    (
+        "register",
+        "write 1; read nil > 2",
+        &[
+            "write 1; read nil > #{1}",
+            "write 1; read nil > {:value 1 :version 1}",
+            "write 1; read nil > 1; delete nil; read nil > :not-found",
+            "write {:x 1}; write {:y 2}; read nil > {:x 1 :y 2}",
+            "write [1 5]; write [2 6]; read 1 > [1 5]; read 2 > [2 6]",
+            "write [0 [[:w 1 3] [:w 2 4]]]; read [0 [[:r 1 nil]]] > [0 [[:r 1 3]]]",
+        ],
+    ),
+    ("set-full", "add 1; read nil > [1]; read nil > []", &["add [1 2 3]; read nil > [1 2 3]"]),
+    ("broadcast", "broadcast 1; read nil > [2]", &["broadcast 1; read nil > [{:id 1}]"]),
+    ("pn-counter", "add 1; read nil > 2", &["add 1; add 2 > false; read nil > 1"]),
+    (
+        "queue",
+        "enqueue 1; dequeue nil > 2",
+        &["enqueue 1; enqueue 2; dequeue nil > [1 2]", "enqueue 1; dequeue nil > {:job 1}"],
+    ),
+    ("log", "append 1; read nil > [2]", &["append 1; read nil > [[0 1]]"]),
+    ("mutex", "acquire nil; acquire nil", &["acquire :a; acquire :b"]),
+    ("unique-ids", "generate nil > 1; generate nil > 1", &["generate :a > 1; generate :b > 1"]),
+    ("echo", "echo 1 > {:echo 2}", &["echo 1 > {:reply 1}"]),
+    (
+        "bank",
+        "read nil > {0 5 1 5}; transfer {:from 0 :to 1 :amount 1}; read nil > {0 4 1 5}",
+        &["transfer {:from 0 :to 1 :amount 1}; read 0 > {0 4}; read 1 > {1 6}"],
+    ),
+    (
+        "rw-register",
+        "txn [[:w 1 1]]; txn [[:r 1 nil]] > [[:r 1 2]]",
+        &["txn [[:w 1 1]]; txn [[:r 1 nil]] > [[:r 1 {:value 1}]]"],
+    ),
+    (
+        "list-append",
+        "txn [[:append 1 1]]; txn [[:r 1 nil]] > [[:r 1 [2]]]",
+        &[r#"txn [[:append 1 1]]; txn [[:r 1 nil]] > [[:r 1 ["1"]]]"#],
+    ),
+    (
+        "kafka",
+        "send [[:send 1 7]] > [[:send 1 [0 7]]]; poll [[:poll]] > [[:poll {1 [[0 8]]}]]",
+        &[r#"send [[:send 1 7]] > [[:send 1 [0 7]]]; poll [[:poll]] > [[:poll {1 [[0 "7"]]}]]"#],
+    ),
+];
+
+fn edn(operations: &str) -> String {
+    let entries = operations.split("; ").enumerate().flat_map(|(process, operation)| {
+        let (f, values) = operation.split_once(' ').expect("it has an argument");
+        let (argument, result) = values.split_once(" > ").unwrap_or((values, values));
+        [("invoke", argument), ("ok", result)].map(|(kind, value)| {
+            format!("{{:process {process} :type :{kind} :f :{f} :value {value} :final? true}}\n")
+        })
+    });
+    entries.collect()
+}
+
+#[test]
+fn a_history_of_another_shape_is_unknown_until_the_checker_is_named() {
+    let (sandbox, mut mistakes) = (Sandbox::new(), Vec::new());
+    for (checker, wrong, others) in HISTORIES {
+        let option = format!("--checker {checker}");
+        let mut check = |history, options: &str, code, said: &str| {
+            sandbox.write("history.edn", edn(history));
+            let ended = sandbox.glomers(format!("check history.edn {options}"));
+            if ended.code != Some(code) || !ended.stdout.contains(said) {
+                mistakes.push(format!("{history} {options}\n{}", ended.stdout));
+            }
+        };
+        check(wrong, "", 1, "");
+        for other in *others {
+            check(other, "", 2, &option);
+            check(other, &option, 1, "");
+        }
+    }
+    assert!(mistakes.is_empty(), "{}", mistakes.join("\n"));
+}
