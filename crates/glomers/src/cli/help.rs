@@ -20,16 +20,38 @@ const GROUPS: [(&str, &str); 4] = [
 const COMMON_OPTIONS: [(&str, &str); 5] = [
     ("challenge", "explain hint bin time-limit seed virtual format quiet verbose"),
     ("test", "bin cluster workload node-count time-limit rate latency nemesis virtual seed quiet"),
-    ("sweep", "bin workload node-count time-limit nemesis seeds fixed jobs stop-at-first quiet"),
+    ("sweep", "bin cluster workload node-count nemesis seeds budget jobs stop-at-first quiet"),
     ("diff", "workload node-count time-limit rate nemesis seeds jobs markdown format"),
     ("check analyze", "test workload checker time-limit initial compat format otlp"),
+];
+
+/// The examples that end the help of the main commands. `-h` has only the first.
+const EXAMPLES: [(&str, &[&str]); 8] = [
+    ("new", &["3a --language go", "wallet --cluster service"]),
+    ("challenge", &["3c ./node", "3c --hint"]),
+    ("test", &["broadcast ./node --nemesis partition --virtual", "cluster.toml"]),
+    ("sweep", &["cluster.toml --budget 10m", "lin-kv ./node --stop-at-first"]),
+    ("shrink", &["store/latest --max-runs 100"]),
+    ("replay", &["store/latest/shrunk.txt"]),
+    ("keep", &["store/latest"]),
+    ("check", &["history.edn", "history.json --checker register --initial 0"]),
+];
+
+/// The options of `test` whose defaults don't hold in a sweep, and what holds instead.
+const SWEEP_DEFAULTS: [(&str, &str); 4] = [
+    ("node-count", "up to 5"),
+    ("time-limit", "10 s at first, up to 60"),
+    ("rate concurrency latency latency-dist nemesis-interval", "chosen by each seed"),
+    ("nemesis-kill-storage", "kept or unsynced-lost; kept with --nemesis"),
 ];
 
 /// Applies the layout to the definition of the command line.
 pub(super) fn arrange(root: Command) -> Command {
     let root = root.mut_subcommands(|command| {
         let common = COMMON_OPTIONS.iter().find(|(names, _)| has_word(names, command.get_name()));
-        shorten(command, common.map(|(_, options)| *options))
+        let command = shorten(command, common.map(|(_, options)| *options));
+        let is_sweep = command.get_name() == "sweep";
+        with_examples(if is_sweep { command.mut_args(with_sweep_default) } else { command })
     });
     let heading = *root.get_styles().get_header();
     let literal = *root.get_styles().get_literal();
@@ -71,6 +93,28 @@ fn shorten(command: Command, common: Option<&str>) -> Command {
     })
 }
 
+fn with_examples(command: Command) -> Command {
+    let Some((name, examples)) = EXAMPLES.iter().find(|it| it.0 == command.get_name()) else {
+        return command;
+    };
+    let lines = Vec::from_iter(examples.iter().map(|words| format!("glomers {name} {words}")));
+    let rest = text(command.get_after_long_help().or(command.get_after_help()));
+    let long = format!("Examples:\n  {}\n\n{rest}", lines.join("\n  "));
+    let short = format!("Example: {}\n\n{}", lines[0], text(command.get_after_help()));
+    command.after_help(short.trim_end().to_owned()).after_long_help(long.trim_end().to_owned())
+}
+
+fn with_sweep_default(argument: Arg) -> Arg {
+    let name = argument.get_long().unwrap_or_default();
+    let Some((_, default)) = SWEEP_DEFAULTS.iter().find(|it| has_word(it.0, name)) else {
+        return argument;
+    };
+    let [short, long] = [text(argument.get_help()), full_text(&argument)].map(|text| {
+        format!("{} [default: {default}]", text.split(" [default: ").next().unwrap_or_default())
+    });
+    argument.hide_default_value(true).help(short).long_help(long)
+}
+
 /// The description of an argument in `--help`.
 pub(super) fn full_text(argument: &Arg) -> String {
     text(argument.get_long_help().or(argument.get_help()))
@@ -107,6 +151,16 @@ mod tests {
                 assert!(long.contains(&format!("--{name}")), "no --{name} in:\n{long}");
             }
             commands.extend(command.get_subcommands().cloned());
+        }
+    }
+
+    #[test]
+    fn every_example_parses() {
+        for (name, examples) in EXAMPLES {
+            for words in examples {
+                let line = ["glomers", name].into_iter().chain(words.split(' '));
+                definition().try_get_matches_from(line).expect(words);
+            }
         }
     }
 

@@ -130,7 +130,7 @@ fn section(
     let is_repeated = |option: &Arg| {
         is_like_test
             && offers(test, option)
-            && !matches!(option.get_long(), Some("format" | "quiet"))
+            && !matches!(option.get_long(), Some("format" | "quiet" | "seed"))
     };
     let is_shown = |argument: &&Arg| {
         !argument.is_hide_set() && !is_repeated(argument) && !belongs_to_a_fault(argument)
