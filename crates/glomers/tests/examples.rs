@@ -43,16 +43,6 @@ impl Example {
     }
 }
 
-#[test]
-#[ignore = "needs PostgreSQL and Python"]
-fn the_service_credits_a_deposit_twice_unless_its_worker_uses_a_transaction() {
-    let Some(service) = Example::new("service", "initdb", "psycopg2, pytest") else { return };
-    service.glomers("sweep").expect_code(1).expect_said(&["is wrong", "== 100"]);
-    let worker = include_str!("../projects/clusters/service/worker.py");
-    service.sandbox.write("project/worker.py", worker.replace("with db.", "with db, db."));
-    service.glomers("replay").expect_code(0);
-}
-
 /// The first listing below a heading of the guide to services.
 fn listing(heading: &str) -> String {
     let guide = std::fs::read_to_string(concat!(

@@ -123,7 +123,7 @@ fn an_excused_seed_is_stored_and_shown() {
 fn a_correct_service_passes_whatever_its_test_tolerates() {
     for (traits, keys, seeds, said) in [
         ("suite", "", 50, "api 600 s, store 600 s"),
-        ("exclusive", "", 12, "fails beside itself"),
+        ("exclusive", "", 12, "fails concurrently with itself"),
         ("fragile", "", 12, "× exited with status 1: no answer"),
         ("fragile suite", "", 50, "no answer"),
         ("", "repeat = false", 12, "`repeat = false`"),

@@ -1,5 +1,6 @@
 //! Each strategy finds a planted bug in each kind of system to which it applies, and passes the
-//! same system without the bug. `planned_faults` has those that only a service gets.
+//! same system without the bug. `planned_faults` has those that only a service gets, and
+//! `projects::recoveries` has `recovery`.
 
 use serde_json::Value;
 
@@ -77,6 +78,13 @@ fn of_servers_with_a_client() {
         sandbox.write("cluster.toml", file);
         format!("sweep cluster.toml {LOAD}")
     });
+    // The second crash test kills nodes during stalls between instructions.
+    sandbox
+        .glomers(format!("sweep cluster.toml {LOAD} --strategy crashes --seed 1"))
+        .expect_code(0);
+    let faults = sandbox.read("faults.txt");
+    let mut pairs = faults.lines().zip(faults.lines().skip(1));
+    assert!(pairs.any(|it| it.0.contains(" at 0x") && it.1.contains(" kill ")), "{faults}");
 }
 
 #[test]

@@ -16,6 +16,7 @@ pub use crate::records::Payload;
 pub use crate::secrets::Secrets;
 pub use crate::world::hardware::{recovered_files, surroundings, thaw};
 pub use crate::world::machines::{connection, hold_connection, reset_connection};
+pub use crate::world::stalls::take_census;
 
 /// Whether this system supports and permits virtual time. Starts a process, but does not run it.
 pub fn has_virtual_time() -> bool {

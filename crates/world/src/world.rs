@@ -8,7 +8,7 @@ mod programs;
 #[cfg_attr(not(unix), path = "world/no_real_time.rs")]
 mod real_time;
 mod reports;
-mod stalls;
+pub(crate) mod stalls;
 mod storm;
 mod stuck;
 mod turn;

@@ -92,7 +92,7 @@ fn a_fixed_leader_passes_7a_but_not_7b() {
     let Some(sandbox) = project() else { return };
     rewrite(&sandbox, |_| forwarder("n2", "True"));
     challenge(&sandbox, "7a --time-limit 3").expect_code(0);
-    challenge(&sandbox, "7b").expect_code(1).expect_said(&["The longest outage must be below"]);
+    challenge(&sandbox, "7b").expect_code(1).expect_said(&["The longest downtime must be below"]);
 }
 
 #[test]

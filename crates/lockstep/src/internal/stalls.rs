@@ -36,6 +36,12 @@ pub enum Search {
     Races,
 }
 
+/// A program whose calls can be listed.
+pub trait Census {
+    /// The new calls of a [`Search::Census`], each with the number of equal ones before it.
+    fn take_census(&mut self) -> Vec<(String, u32)>;
+}
+
 impl Search {
     /// The search for a call such as `fsync(wal)`.
     pub fn call(name: &str, skip: u32) -> Search {

@@ -1,7 +1,16 @@
 //! The [stalls](crate::internal::stalls) of a program. Without a supervisor there are none.
 
 use super::Process;
-use crate::internal::stalls::{Restriction, Search, Site, Stall, StallId};
+use crate::internal::stalls::{Census, Restriction, Search, Site, Stall, StallId};
+
+impl Census for Process {
+    fn take_census(&mut self) -> Vec<(String, u32)> {
+        #[cfg(supervisor)]
+        return std::mem::take(&mut self.tree.stalls.changes.census);
+        #[cfg(not(supervisor))]
+        Vec::new()
+    }
+}
 
 #[cfg(supervisor)]
 #[doc(hidden)]
@@ -19,11 +28,6 @@ impl Process {
     /// The stalls that have begun since the last call. Each lasts until the caller ends it.
     pub fn take_stalls(&mut self) -> Vec<Stall> {
         std::mem::take(&mut self.tree.stalls.begun)
-    }
-
-    /// The calls that a [`Search::Census`] has listed since the last call.
-    pub fn take_census(&mut self) -> Vec<(String, u32)> {
-        std::mem::take(&mut self.tree.stalls.changes.census)
     }
 
     /// Ends or cancels a stall. Returns whether that has made a thread ready.
@@ -47,10 +51,6 @@ impl Process {
     pub fn search_stalls(&mut self, _search: Search) {}
 
     pub fn take_stalls(&mut self) -> Vec<Stall> {
-        Vec::new()
-    }
-
-    pub fn take_census(&mut self) -> Vec<(String, u32)> {
         Vec::new()
     }
 

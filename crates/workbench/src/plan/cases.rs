@@ -168,9 +168,9 @@ impl CaseResult {
     pub(crate) const WHOLE: &str = "the test";
     pub(crate) const CHECK: &str = "the check";
 
-    /// The failure of a test beside itself. Which case fails first is a matter of chance.
+    /// The failure of overlapping executions. Which case fails first is a matter of chance.
     pub(crate) fn of_overlap() -> Self {
-        let (case, message) = (Self::WHOLE.to_owned(), "fails beside itself".to_owned());
+        let (case, message) = (Self::WHOLE.to_owned(), "fails concurrently with itself".to_owned());
         Self { ground: Ground::Overlap, case, message, is_final: false }
     }
 

@@ -312,6 +312,7 @@ impl Nemesis {
 
     /// Records that an operation has succeeded at a node.
     pub(crate) fn observe_success(&mut self, now: Time, node: &NodeId, operation: &Operation) {
+        self.operator.iter_mut().for_each(|operator| operator.last_success = now);
         if let Some(director) = &mut self.director {
             director.observe_success(now, node, operation);
         }

@@ -1,6 +1,6 @@
 //! Decides whether the result of a seed counts.
 //!
-//! A search chooses how long it waits for the nodes, and whether a test runs beside itself. Each
+//! A search chooses how long it waits for the nodes, and whether the runs of a test overlap. Each
 //! choice can fail a correct system. The first run is the evidence, and a control run excuses it
 //! only by demonstrating that the choice is to blame.
 
@@ -33,7 +33,7 @@ pub(crate) enum Control {
 pub(crate) enum Change {
     /// The fault never fired, so it is aimed at a request of this seed.
     Aim,
-    /// The test fails beside itself without faults, so it runs alone.
+    /// The test fails concurrently with itself without faults, so it runs alone.
     Serialize,
 }
 

@@ -100,7 +100,7 @@ fn finding(expectation: &Expectation, judgement: &Judgement, results: &Value) ->
     let (metric, limit) = (expectation.figure(), expectation.limit_in_words());
     let sentence = match (judgement.figure, kind, warning.or(outage.as_deref())) {
         (_, Some(_), Some(warning)) => format!("{warning} Expected {expectation}."),
-        (_, None, Some(outage)) => format!("{outage} The longest outage must be {limit}."),
+        (_, None, Some(outage)) => format!("{outage} The longest downtime must be {limit}."),
         (Some(value), ..) => {
             let value = metric.with_unit(rounded(value, expectation));
             format!("{} was {value}, but must be {limit}.", metric.in_words())

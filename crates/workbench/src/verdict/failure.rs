@@ -149,7 +149,7 @@ impl Failure {
             FindingKind::Duplicate | FindingKind::Duplicated => "duplicate values",
             FindingKind::Diverged => "the nodes disagree",
             FindingKind::EndlessLoop => "a node is in an endless loop",
-            FindingKind::Limit => "a limit was missed",
+            FindingKind::Limit => "a target was missed",
             FindingKind::Lost | FindingKind::LostWrite => "lost values",
             FindingKind::Malformed => "a malformed result",
             FindingKind::MissingWrite => "a node is missing writes",

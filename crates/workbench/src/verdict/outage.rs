@@ -108,7 +108,7 @@ pub(super) fn describe(results: &Value) -> Option<(String, Vec<u64>)> {
     let failures = details.get("failures")?.as_sequence()?.iter();
     let failures = failures.filter_map(|index| u64::try_from(index.as_int()?).ok());
     let sentence = format!(
-        "The cluster had an outage of {length:.1} s: from {start:.3} s to {:.3} s, no majority of \
+        "The cluster had a downtime of {length:.1} s: from {start:.3} s to {:.3} s, no majority of \
          the nodes acknowledged writes.",
         start + length
     );

@@ -321,7 +321,7 @@ pub(crate) fn of_lateness(
                 grouped(wanted)
             )
         }
-        _ if judges_latency => "That may explain a latency above its limit.".to_owned(),
+        _ if judges_latency => "That may explain a latency above its target.".to_owned(),
         _ => return None,
     };
     let sentence = format!(
@@ -440,7 +440,7 @@ mod tests {
         plan.expectations = vec!["latency.p99<100ms".parse().expect("an expectation")];
         let judged = sentence(&plan, Some(&counts(290, 0)));
         assert!(
-            judged.contains("34 ms late") && judged.contains("a latency above its limit"),
+            judged.contains("34 ms late") && judged.contains("a latency above its target"),
             "{judged}"
         );
         assert_eq!(of_lateness(&Lateness::default(), &plan, None), None);

@@ -139,7 +139,7 @@ impl ProtocolViolation {
             ViolationKind::NotPreempted { thread: detail }
             | ViolationKind::Blocked { call: detail }
             | ViolationKind::TrafficNotCarried { reason: detail } => {
-                format!("reached a limit of virtual time: {}", escape(detail))
+                format!("reached a limitation of virtual time: {}", escape(detail))
             }
         }
     }

@@ -1,10 +1,16 @@
 //! Stalls of single threads in the nodes and servers that run in lock step.
 
-use glomers_lockstep::Process;
-use glomers_lockstep::internal::stalls::{Restriction, Search, Site, Stall, StallId, Stalling};
+use glomers_lockstep::internal::stalls::{
+    Census, Restriction, Search, Site, Stall, StallId, Stalling,
+};
 
 use super::World;
 use crate::ids::HostIndex;
+
+/// The new calls of a host's [`Search::Census`].
+pub fn take_census(world: &mut World, host: HostIndex) -> Vec<(String, u32)> {
+    world.hosts[host.slot()].lockstep_mut().map(Census::take_census).unwrap_or_default()
+}
 
 #[doc(hidden)]
 impl World {
@@ -28,11 +34,6 @@ impl World {
     /// The next stall that has begun. It lasts until the caller ends it.
     pub fn take_stall(&mut self) -> Option<(HostIndex, Stall)> {
         self.programs.stalls.pop_front()
-    }
-
-    /// The calls that the [`Search::Census`] of a host has listed since the last call.
-    pub fn take_census(&mut self, host: HostIndex) -> Vec<(String, u32)> {
-        self.hosts[host.slot()].lockstep_mut().map(Process::take_census).unwrap_or_default()
     }
 
     /// Ends a stall, or cancels one that has not begun.

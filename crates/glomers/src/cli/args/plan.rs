@@ -130,7 +130,7 @@ pub(crate) struct PlanArguments {
     #[arg(long, value_name = "TIME", default_value = "10", value_parser = values::seconds)]
     recovery_time: Duration,
 
-    /// Limit on a metric of the results, such as net.servers.msgs-per-op<20 or
+    /// Target for a metric of the results, such as net.servers.msgs-per-op<20 or
     /// stable-latency.p50<400ms; may be repeated.
     #[arg(long, value_name = "COMPARISON")]
     expect: Vec<Expectation>,

@@ -45,7 +45,7 @@ pub(crate) struct ShrinkArguments {
 
     /// How many runs execute in parallel, at most four per CPU [default: one per CPU]. The result
     /// does not depend on it.
-    #[arg(long, value_name = "NUMBER")]
+    #[arg(short, long, value_name = "NUMBER")]
     jobs: Option<NonZero<usize>>,
 
     #[command(flatten)]
@@ -172,6 +172,6 @@ fn unwritable(path: &Path, error: std::io::Error) -> CliError {
 
 fn summary(Shrunk { before, after, runs, is_minimal, .. }: &Shrunk) -> String {
     let caveat =
-        if *is_minimal { "" } else { " The search stopped early: a smaller run may exist." };
+        if *is_minimal { "" } else { " Shrinking stopped early: a smaller run may exist." };
     format!("Shrunk to {after} (from {before}) in {}.{caveat}", count(*runs, "run"))
 }

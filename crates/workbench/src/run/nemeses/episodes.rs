@@ -283,6 +283,10 @@ impl Director {
         if self.outcomes.is_empty() {
             self.serving_count = wait.served.len();
         }
+        // The strike may have broken the cluster, which a takeover might repair.
+        if !self.steps.contains(&Step::Strike) {
+            self.steps.retain(|it| matches!(it, Step::Return(_) | Step::Await(Progress::Calm)));
+        }
         self.is_finished = wait.progress == Progress::Calm;
     }
 

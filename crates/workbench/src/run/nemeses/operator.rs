@@ -41,6 +41,10 @@ pub(super) struct Operator {
     commands: Vec<OperatorCommand>,
     random: Random,
     pub(super) due: Time,
+    /// Whether a command waits until the cluster has served a request after the previous one.
+    /// Otherwise the faults in the next command might repair what that has broken.
+    awaits_service: bool,
+    pub(super) last_success: Time,
 }
 
 impl Operator {
@@ -52,7 +56,8 @@ impl Operator {
         }
         let mut random = Random::derive(plan.seed, "nemesis operator");
         let due = Time::ZERO + plan.nemesis_delay + plan.nemesis_interval.mul_f64(random.f64());
-        Some(Self { commands, random, due })
+        let awaits_service = plan.revision >= 6 && plan.load.waits_for_recovery && !plan.has_test();
+        Some(Self { commands, random, due, awaits_service, last_success: Time::ZERO })
     }
 
     /// A command, and a host that can run it now.
@@ -76,6 +81,10 @@ impl Nemesis {
         let operator = self.operator.as_mut().filter(|operator| operator.due <= now)?;
         operator.due = now + self.mean_pause.mul_f64(operator.random.f64() * 2.0);
         if self.active.iter().any(|(_, injection)| injection.fault.is_command()) {
+            return None;
+        }
+        let previous = self.record.iter().rfind(|it| it.fault.is_command()).and_then(|it| it.end);
+        if operator.awaits_service && previous.is_some_and(|end| operator.last_success < end) {
             return None;
         }
         let (command, node) = operator.choose(context)?;

@@ -167,7 +167,7 @@ impl fmt::Display for PlanCoverage<'_> {
             &match (self.overlapping_seeds, self.no_overlap) {
                 (0, Some(reason)) => format!("none, because {reason}"),
                 (seeds, Some(_)) => {
-                    format!("{}; the test fails beside itself", count(seeds, "seed"))
+                    format!("{}; the test fails concurrently with itself", count(seeds, "seed"))
                 }
                 (seeds, None) => count(seeds, "seed"),
             },

@@ -120,6 +120,10 @@ fn of_recovery(
             }
         }
     }
+    if let Recovery::Command(_) = recovery {
+        let plain = episode(None, Strike::LosePeer, false);
+        ranked.push((2, Episode { has_bare_majority: true, ..plain }));
+    }
     for (turn, &strike) in strikes.iter().enumerate().filter(|_| *recovery != Recovery::Failover) {
         let penalty = 6 * turn + if *recovery == Recovery::Rejoin { 0 } else { 6 };
         // By its last listed write of data, the host has saved a batch or two.

@@ -124,7 +124,7 @@ impl Seed {
         Ok((result, run))
     }
 
-    /// Whether the test has failed beside itself, here or in the probe, and that needs review.
+    /// Whether the test has failed under overlap, here or in the probe, and that needs review.
     fn has_clashed(&self, ruling: Ruling, run: &Conclusion) -> bool {
         let is_known =
             self.plan.concurrency > 1 && self.setup.survey().is_ok_and(|it| it.has_clash);
@@ -210,7 +210,7 @@ impl Seed {
     fn hint(&self, needs_power: bool) -> Option<String> {
         if !needs_power {
             let has_overlap = self.plan.concurrency > 1 && self.choices().overlap.is_some();
-            let hint = "if the test must never run beside itself, add --concurrency 1.";
+            let hint = "if the test must never run concurrently with itself, add --concurrency 1.";
             return has_overlap.then(|| hint.to_owned());
         }
         let hosts = self.plan.hosts();

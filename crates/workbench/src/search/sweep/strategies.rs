@@ -51,7 +51,7 @@ pub static STRATEGIES: &[Strategy] = &[
     commands::STRATEGY,
 ];
 
-/// The effect of a seed in which a test program ran beside itself.
+/// The effect of a seed in which a test program ran concurrently with itself.
 pub(super) const OVERLAP: &str = "overlap";
 
 impl Strategy {

@@ -11,6 +11,7 @@ fn result(seed: u64, operations: u64, failure: Option<&str>) -> SeedResult {
         omission: None,
         stalls: None,
         service: None,
+        episodes: None,
         commands: Vec::new(),
         recovered_slowly: false,
         allowed_failures: Vec::new(),

@@ -148,7 +148,7 @@ impl Turn<'_> {
         (plan.nemesis_kill_storage, plan.durable_roles) = (KillStorage::UnsyncedLost, roles);
     }
 
-    /// Runs a test program beside itself, if it can. For a test that does not retry, it would not
+    /// Lets executions of a test overlap, if they can. For a test that does not retry, it would not
     /// be known which execution a failed request belongs to.
     pub(super) fn overlap(&self, plan: &mut Plan) {
         let Setup { limits, subject, .. } = self.setup;

@@ -69,7 +69,7 @@ fn target(target: &str) -> Value {
         "stable-latency.p50" => format!("median time to reach every node: below {limit}"),
         "stable-latency.max" => format!("maximum time to reach every node: below {limit}"),
         "availability.ok-fraction" => format!("fraction of requests that succeed: above {limit}"),
-        "availability.longest-outage" => format!("longest outage: below {limit}"),
+        "availability.longest-outage" => format!("longest downtime: below {limit}"),
         "net.services.msg-count" => "the nodes use no built-in service".to_owned(),
         _ => target.to_owned(),
     };

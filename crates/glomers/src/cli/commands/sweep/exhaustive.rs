@@ -44,7 +44,7 @@ pub(super) fn run(
                 .store("the first failed order", format, || settings.record(replay.checked()))?;
         }
     } else if !orders.are_all {
-        output::note("The search was interrupted; the remaining orders were not tried.");
+        output::note("The sweep was interrupted; the remaining orders were not tried.");
     }
     summary.publish(format)?;
     executor.check()?;

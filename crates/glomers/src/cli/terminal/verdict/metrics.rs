@@ -108,7 +108,7 @@ pub(crate) fn in_words(path: &str, value: Option<f64>) -> String {
         "stable-latency.max" => format!("{value:.0} ms maximum time to reach every node"),
         "latency.p50" => format!("{} ms median latency", milliseconds(value)),
         "latency.max" => format!("{} ms maximum latency", milliseconds(value)),
-        "availability.longest-outage" => format!("{:.1} s longest outage", value / 1e3),
+        "availability.longest-outage" => format!("{:.1} s longest downtime", value / 1e3),
         "availability.ok-fraction" => {
             // Rounding down keeps a single failure from reading as 100%.
             format!("{}% of the operations succeeded", (value * 1e3).floor() / 10.0)

@@ -35,8 +35,8 @@ pub(in crate::course::challenges) const STORE_PARTITIONED: Advice = Advice {
     asks: "As in 7a, but the store must stay available while any one node is cut off from the \
         other two.",
     details: "\
-The first run lasts 30 seconds, and isolates each node in turn for 8 seconds. An outage is a period in which fewer than two
-nodes acknowledge a write. Every outage must be shorter than 5 seconds. The second run has 20 ms of latency and many short
+The first run lasts 30 seconds, and isolates each node in turn for 8 seconds. A downtime is a period in which fewer than two
+nodes acknowledge a write. Every downtime must be shorter than 5 seconds. The second run has 20 ms of latency and many short
 partitions, which separate requests from their replies.
 
 The isolated node may fail its requests. Reply with error 11 only if the operation will never take effect. If it still
@@ -67,7 +67,7 @@ pub(in crate::course::challenges) const STORE_DURABLE: Advice = Advice {
 A killed node loses its memory, and keeps only its files. Your project's library can save records to a file, and load them
 after a restart.
 
-The first run kills each node, and then all three at once. The second run is the first one of 7b. In both, every outage
+The first run kills each node, and then all three at once. The second run is the first one of 7b. In both, every downtime
 must be shorter than 5 seconds.
 
 A sweep of 50 seeds follows, under virtual time. It also drops and delays messages, and a kill discards data that was not

@@ -10,6 +10,7 @@ use std::time::Duration;
 use glomers_node::Time;
 use glomers_protocol::NodeId;
 use glomers_world::internal::stalls::Search;
+use glomers_world::internal::take_census;
 use glomers_world::{MessageEnd, World};
 
 use crate::plan::episodes::{Episode, Point};
@@ -92,7 +93,7 @@ impl Lookout {
         let mut watch = self.watch.borrow_mut();
         if let Some(collected) = &mut watch.collected {
             for host in &self.hosts {
-                let calls = world.find(host).map(|it| world.take_census(it)).unwrap_or_default();
+                let calls = world.find(host).map(|it| take_census(world, it)).unwrap_or_default();
                 collected.extend(calls.into_iter().map(|(call, skip)| Point::Call(call, skip)));
             }
             let events = collected.drain(..).map(|event| (now.since(Time::ZERO), event));

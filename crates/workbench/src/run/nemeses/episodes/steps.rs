@@ -105,10 +105,10 @@ impl Cast {
                 steps.extend([Remove(old.to_vec()), Watch(others.to_vec()), writes()]);
             }
             Recovery::Command(name) => {
-                if episode.has_bare_majority {
-                    steps.extend([Remove(spares), writes()]);
-                }
-                steps.extend([backlog, Watch(subject.clone())]);
+                steps.push(backlog);
+                // The leader still counts on them. `RejoinAfter` has the longer absence.
+                steps.extend(episode.has_bare_majority.then_some(Remove(spares)));
+                steps.push(Watch(subject.clone()));
                 steps.extend(run(name, &subject[0]));
             }
             recovery @ (Recovery::Restart | Recovery::Rejoin | Recovery::RejoinAfter(_)) => {
@@ -132,7 +132,6 @@ impl Cast {
         use Step::{Await, Kill, Remove, Reset, Return, Sleep};
         let [subject, partners, spares] = self.groups();
         let writes = || Await(Progress::Writes(WRITES));
-        let are_spares_away = episode.has_bare_majority || episode.recovery == Recovery::Failover;
         let mut steps = match episode.strike {
             None => Vec::new(),
             Some(Strike::Kill) => {
@@ -141,7 +140,10 @@ impl Cast {
             Some(Strike::KillWithLeader) => {
                 vec![Kill(subject.clone()), Kill(partners), Sleep(DOWNTIME)]
             }
-            Some(Strike::LosePeer) if are_spares_away => vec![Remove(partners)],
+            Some(Strike::LosePeer) if episode.recovery == Recovery::Failover => {
+                vec![Remove(partners)]
+            }
+            Some(Strike::LosePeer) if episode.has_bare_majority => vec![writes(), Remove(partners)],
             Some(Strike::LosePeer) => vec![Remove(spares.clone()), writes(), Remove(partners)],
             Some(Strike::Reset) => vec![Reset(subject[0].clone()), writes(), Remove(partners)],
         };
@@ -150,5 +152,53 @@ impl Cast {
         }
         steps.extend([Return(self.hosts.clone()), Await(Progress::Calm)]);
         steps
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::plan::numbered_nodes;
+
+    /// The hosts that are away during each wait.
+    fn absences(count: usize, episode: &Episode) -> Vec<BTreeSet<NodeId>> {
+        let mut hosts = numbered_nodes(count);
+        let cast = Cast::new(&episode.recovery, hosts.remove(0), hosts);
+        let (mut away, mut absences) = (BTreeSet::new(), Vec::new());
+        for step in [cast.opening(episode), cast.closing(episode)].concat() {
+            match step {
+                Step::Remove(hosts) | Step::Kill(hosts) => away.extend(hosts),
+                Step::Return(hosts) => away.retain(|host| !hosts.contains(host)),
+                Step::Await(_) => absences.push(away.clone()),
+                _ => {}
+            }
+        }
+        absences
+    }
+
+    #[test]
+    fn every_wait_has_a_majority_and_all_hosts_return() {
+        use Recovery::{Command, Failover, Rejoin, RejoinAfter, Restart};
+        let strikes = [Strike::Kill, Strike::KillWithLeader, Strike::LosePeer, Strike::Reset];
+        for recovery in [Rejoin, Restart, Failover, Command("a".into()), RejoinAfter("a".into())] {
+            for (count, strike) in (3..8).flat_map(|count| strikes.map(|it| (count, Some(it)))) {
+                for has_bare_majority in [false, true] {
+                    let plain = Episode::observing("", recovery.clone());
+                    let episode = Episode { strike, has_bare_majority, ..plain };
+                    let absences = absences(count, &episode);
+                    assert!(absences.iter().all(|it| 2 * it.len() < count), "{count}: {episode}");
+                    let [.., takeover, end] = &absences[..] else { panic!("{episode}") };
+                    assert!(end.is_empty(), "{count}: {episode}");
+                    let is_return = !matches!(recovery, Failover | Command(_));
+                    assert_eq!(
+                        takeover.contains(&NodeId::from("n0")),
+                        is_return,
+                        "{count}: {episode}"
+                    );
+                }
+            }
+        }
     }
 }

@@ -4,11 +4,13 @@ use std::time::Duration;
 use glomers_node::Random;
 
 use super::*;
+use crate::plan::episodes::{self, Recovery, Strike};
 use crate::plan::service::{Context, Point, PointKind, Survey};
 use crate::plan::{ClusterFile, KillStorage};
 use crate::run::nemeses::adversary::{FAULTS, TACTICS};
 use crate::run::nemeses::{ADVERSARY, OPERATOR, STALL};
 use crate::search::sweep::Swarm;
+use crate::search::sweep::probe::RecoveryPoints;
 
 const CLIENT: &str = "[client]\nrun = 'client'";
 const TEST: &str = "[test]\nrun = 'test'";
@@ -87,6 +89,18 @@ fn any_case(case: u64) -> (Plan, Limits, Subject) {
     let mut subject = if sometimes() { Subject::default() } else { durable(&plan, !sometimes()) };
     subject.has_threads = !sometimes();
     subject.survey = (plan.has_test() && limits.adds_faults()).then(|| survey(&plan, points));
+    if limits.episodes_ruled_out_by().is_none() {
+        let observed = |recovery| RecoveryPoints {
+            role: plan.hosts()[0].role.clone(),
+            recovery,
+            points: (0..points as u32)
+                .map(|it| episodes::Point::Call("rename()".into(), it))
+                .collect(),
+            is_whole: true,
+        };
+        subject.recoveries =
+            [Recovery::Routine, Recovery::Rejoin, Recovery::Failover].map(observed).into();
+    }
     (plan, limits, subject)
 }
 
@@ -160,6 +174,25 @@ fn the_stated_number_of_seeds_runs_every_trial_once() {
     let mut indices: Vec<_> = (0..campaign.seeds_needed()).filter_map(index).collect();
     indices.sort_unstable();
     assert_eq!(indices, Vec::from_iter(0..12 * 4 + 10 + 3 + 6));
+}
+
+#[test]
+fn every_episode_gets_a_seed_and_kills_only_durable_hosts() {
+    let mut count = 0;
+    for case in 0..60 {
+        let (plan, limits, subject) = any_case(case);
+        let limits = Limits { strategies: vec!["recovery".into()], ..limits };
+        let may_kill = !subject.durable_roles.is_empty() && plan.hosts()[0].accepts("kill");
+        let Ok(campaign) = Campaign::new(plan, limits, subject) else { continue };
+        let all = &campaign.setup.episodes;
+        let seeds = 0..all.len().div_ceil(4) as u64;
+        let planned = Vec::from_iter(seeds.flat_map(|seed| campaign.plan(seed).0.episodes.list));
+        assert!(all.iter().all(|episode| planned.contains(episode)), "case {case}");
+        let kills = [Some(Strike::Kill), Some(Strike::KillWithLeader)];
+        assert_eq!(planned.iter().any(|it| kills.contains(&it.strike)), may_kill, "case {case}");
+        count += 1;
+    }
+    assert!(count > 5, "{count} cases");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The probe of a service: its test runs with lost requests, beside itself, and with a restart of
+//! The probe of a service: its test runs with lost requests, with overlap, and with a restart of
 //! each role. Filibuster plans faults from such runs too (Meiklejohn et al., 2021).
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -221,7 +221,7 @@ fn honest_messages(run: &Conclusion) -> impl Iterator<Item = TestRule> {
     cases(run).iter().filter(is_honest).map(CaseRun::honesty)
 }
 
-/// Whether the test may fail beside itself. Files before version 4 keep that permission, for tests
+/// Whether the test may fail under overlap. Files before version 4 keep that permission, for tests
 /// without cases.
 pub(in crate::search::sweep) fn may_clash(plan: &Plan, run: &Conclusion) -> bool {
     let is_older = plan.cluster.iter().flat_map(ClusterFile::parse).all(|it| !it.is_isolated);
@@ -234,7 +234,7 @@ fn has_failed(run: &Conclusion) -> bool {
 }
 
 pub(in crate::search::sweep) fn fails_beside_itself(run: &Conclusion) -> String {
-    format!("the test fails beside itself. {}", run.sentence)
+    format!("the test fails concurrently with itself. {}", run.sentence)
 }
 
 /// A run that loses the last request of each kind that the test sends, which can't harm a test that

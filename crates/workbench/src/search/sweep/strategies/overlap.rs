@@ -9,7 +9,7 @@ pub(super) const STRATEGY: Strategy = Strategy {
     name: "overlap",
     weight: 3,
     does: "runs two to four executions of the test at once",
-    needs: "a `[test]` that may run beside itself",
+    needs: "a `[test]` that may run concurrently with itself",
     effects: &[OVERLAP],
     applies: |setup| {
         let Survey { no_overlap, has_clash, .. } = setup.survey()?;

@@ -151,3 +151,43 @@ impl<G: Generator> Generator for Reread<G> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use glomers_node::Time;
+
+    use super::*;
+    use crate::workloads::generator::{FreeThreads, repeat};
+
+    #[test]
+    fn the_last_operation_follows_a_successful_read_of_every_key_at_every_node() {
+        let (mut random, mut free) = (Random::derive(1, "workload"), FreeThreads::all(5));
+        let reads = repeat(|_| ("read".into(), Value::Vector(vec![Value::Int(0), Value::Nil])));
+        let mut generator = Reread::new(&Plan::new("lin-kv", 0), 0.0, reads);
+        let (mut written, mut unread) = (BTreeSet::new(), BTreeSet::new());
+        for step in 0..2_000 {
+            free.calm = (step >= 200).then_some(Calm { since: Time::ZERO, is_final: true });
+            let (now, processes) = (Time::ZERO + AFTER_FAULTS, &[0, 1, 2, 3, 4]);
+            let mut context = Context { now, free: &free, processes, random: &mut random };
+            let next = generator.next_unpaced(&context).map(Next::Operation);
+            let Next::Operation(request) = next.unwrap_or_else(|| generator.next(&mut context))
+            else {
+                panic!("all threads are free")
+            };
+            if request.is_last() {
+                return assert!(written.len() > 5 && unread.is_empty(), "{written:?} {unread:?}");
+            }
+            let key = request.value.as_sequence().and_then(|pair| pair[0].as_int());
+            let kind = if random.chance(0.7) { OperationKind::Ok } else { OperationKind::Info };
+            if request.f == "write" {
+                assert!(written.insert(key), "{key:?} is written twice");
+                unread.extend((0..5).map(|node| (node, key)));
+            } else if kind == OperationKind::Ok {
+                unread.remove(&(request.thread, key));
+            }
+            let invocation = Operation::invoke(0, request.f, request.value.clone());
+            generator.observe(request.thread, &invocation.completed(kind, request.value));
+        }
+        panic!("the reads never end");
+    }
+}

@@ -1,0 +1,58 @@
+//! Attacks on the recoveries of a Raft cluster.
+
+use std::fs;
+
+use serde_json::Value;
+
+use super::{can_try, new_project};
+use crate::support::{Sandbox, has_virtual_time, program};
+
+fn stored(sandbox: &Sandbox) -> Value {
+    sandbox.read("run.json").parse().expect("it is JSON")
+}
+
+#[test]
+fn a_correct_cluster_survives_several_episodes_per_boot_which_replay_exactly() {
+    let Some(sandbox) = has_virtual_time().then(Sandbox::new) else { return };
+    let sweep = format!("sweep lin-kv {} --strategy recovery --seed 0", program("lin-kv"));
+    let ended = sandbox.glomers(sweep + " --format json");
+    let results: Value = ended.expect_code(0).stdout.parse().expect("it is JSON");
+    assert!(results["recoveries"]["episodes"]["tried"].as_u64() >= Some(3), "{results}");
+    let faults = sandbox.read("faults.txt");
+    assert!([" cut ", " stall ", " kill "].iter().all(|it| faults.contains(it)), "{faults}");
+    assert!(sandbox.read("history.edn").contains(":last? true"));
+    let hash = stored(&sandbox)["trace_hash"].clone();
+    sandbox.glomers("replay").expect_code(0);
+    assert!(hash.is_string() && stored(&sandbox)["trace_hash"] == hash);
+}
+
+/// A follower saves a catch-up in the background, and everything else before it replies.
+const BACKGROUND: &str = r#"
+import threading
+save, savers = node.save, []
+def save_catch_up_later(record):
+    if len(record.get("entries", [])) < 8:
+        while savers:
+            savers.pop().join()
+        return save(record)
+    savers.append(threading.Thread(target=save, args=[record]))
+    savers[-1].start()
+node.save = save_catch_up_later
+raft = Raft()"#;
+
+#[test]
+#[ignore = "needs Python"]
+fn a_catch_up_that_is_acknowledged_too_early_is_found_and_shrunk_to_one_episode() {
+    if !can_try("python3", "--version") {
+        return;
+    }
+    let sandbox = Sandbox::new();
+    let node = new_project(&sandbox, "python", "7a").join("lin_kv.py");
+    let text = fs::read_to_string(&node).expect("it has a node");
+    fs::write(&node, text.replace("raft = Raft()", BACKGROUND)).expect("it is writable");
+    let options = "--strategy recovery --seeds 0..20 -x -j 1";
+    let ended = sandbox.glomers(format!("sweep lin-kv {} {options}", node.display()));
+    ended.expect_code(1).expect_said(&["is killed with the leader during a stall"]);
+    sandbox.glomers("shrink --max-runs 19 -j 1").expect_code(1);
+    assert_eq!(sandbox.read("shrunk.txt").matches(r#""strike":"#).count(), 1);
+}
