@@ -144,8 +144,8 @@ fn functions_are_known_by_the_names_that_stores_have_for_them() {
         ("0", "1", "1", "--functions 0=write,1=read"),
     ] {
         let right = history(put, get, value, value);
-        let sandbox =
-            with_files(&[("right.json", &right), ("wrong.json", &history(put, get, value, "7"))]);
+        let wrong = history(put, get, value, &value.replace(['1', 'x'], "7"));
+        let sandbox = with_files(&[("right.json", &right), ("wrong.json", &wrong)]);
         let results = results(&sandbox, &format!("right.json wrong.json {options}"));
         let verdicts: Vec<Validity> = results.iter().map(validity).collect();
         assert_eq!(verdicts, [Validity::Valid, Validity::Invalid], "{put} {get} {value} {options}");

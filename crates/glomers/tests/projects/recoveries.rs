@@ -40,19 +40,30 @@ def save_catch_up_later(record):
 node.save = save_catch_up_later
 raft = Raft()"#;
 
-#[test]
-#[ignore = "needs Python"]
-fn a_catch_up_that_is_acknowledged_too_early_is_found_and_shrunk_to_one_episode() {
-    if !can_try("python3", "--version") {
-        return;
-    }
-    let sandbox = Sandbox::new();
+/// Sweeps the Python solution with a bug, and expects this text in the report.
+fn find(right: &str, wrong: &str, said: &str) -> Option<Sandbox> {
+    let sandbox = can_try("python3", "--version").then(Sandbox::new)?;
     let node = new_project(&sandbox, "python", "7a").join("lin_kv.py");
     let text = fs::read_to_string(&node).expect("it has a node");
-    fs::write(&node, text.replace("raft = Raft()", BACKGROUND)).expect("it is writable");
-    let options = "--strategy recovery --seeds 0..20 -x -j 1";
+    fs::write(&node, text.replace(right, wrong)).expect("it is writable");
+    let options = "--strategy recovery --seeds 0..60 -x -j 1";
     let ended = sandbox.glomers(format!("sweep lin-kv {} {options}", node.display()));
-    ended.expect_code(1).expect_said(&["is killed with the leader during a stall"]);
-    sandbox.glomers("shrink --max-runs 19 -j 1").expect_code(1);
+    ended.expect_code(1).expect_said(&[said]);
+    Some(sandbox)
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_catch_up_that_is_acknowledged_too_early_is_found() {
+    find("raft = Raft()", BACKGROUND, "is killed with the leader");
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_failure_shrinks_to_one_episode() {
+    let right = "self.log[index:] = entries";
+    let wrong = format!("{right} if len(entries) < 8 else __import__('os')._exit(3)");
+    let Some(sandbox) = find(right, &wrong, "4 episodes") else { return };
+    sandbox.glomers("shrink --max-runs 10 -j 1").expect_code(1);
     assert_eq!(sandbox.read("shrunk.txt").matches(r#""strike":"#).count(), 1);
 }

@@ -34,6 +34,8 @@ pub enum Search {
     Census,
     /// At any kind of site, if the program has several threads.
     Races,
+    /// The same without calls. Those are known sooner, so one of them would be the first stall.
+    Instructions,
 }
 
 /// A program whose calls can be listed.

@@ -29,7 +29,7 @@ enum Behavior {
     Forgets,
     /// Replies that no key exists.
     KnowsNothing,
-    /// After 15 s, n1 knows only the keys that its own clients have changed.
+    /// After 10 s, n1 knows only the keys that its own clients have changed.
     LosesReplicas,
 }
 
@@ -37,7 +37,7 @@ impl Proxy {
     async fn read(&self, request: Read) -> Result<ReadOk, RpcError> {
         let is_lost = self.behavior == Behavior::LosesReplicas
             && self.node.id().as_str() == "n1"
-            && self.node.now().since(Time::ZERO) > Duration::from_secs(15)
+            && self.node.now().since(Time::ZERO) > Duration::from_secs(10)
             && !self.changed.borrow().contains(&request.key.to_string());
         if self.behavior == Behavior::KnowsNothing || is_lost {
             return Err(RpcError::new(ErrorCode::KEY_DOES_NOT_EXIST, "there is no such key"));

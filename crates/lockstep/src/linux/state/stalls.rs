@@ -62,6 +62,8 @@ impl Stalls {
     }
 
     pub(crate) fn set_search(&mut self, search: Search) {
+        self.sampler.skips_calls = search == Search::Instructions;
+        let search = if self.sampler.skips_calls { Search::Races } else { search };
         if std::mem::replace(&mut self.sampler.search, search) != search {
             self.arms.forget_sampled(|_| true);
             self.changes = Changes::default();

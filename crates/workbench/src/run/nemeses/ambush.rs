@@ -107,7 +107,7 @@ impl Ambush {
         };
         let moment = match (&generated.fault, self.random.below(4)) {
             (Fault::Kill(_), _) if self.awaits_races => {
-                Moment::BeforeCall(Search::Races, LONGEST_STALL)
+                Moment::BeforeCall(Search::Instructions, LONGEST_STALL)
             }
             (Fault::Kill(_), _) if self.is_crash_test && self.random.chance(AFTER_STALL) => {
                 let search = Search::Changes { skip: self.random.below(6) as u32 };

@@ -225,7 +225,13 @@ impl Nemesis {
         let mut wanted: BTreeMap<HostIndex, Search> = wanted
             .filter_map(|(node, search)| {
                 Some((
-                    context.host(node, !matches!(search, Search::Effects | Search::Races))?,
+                    context.host(
+                        node,
+                        matches!(
+                            search,
+                            Search::Changes { .. } | Search::Call { .. } | Search::Census
+                        ),
+                    )?,
                     search,
                 ))
             })

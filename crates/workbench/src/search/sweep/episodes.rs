@@ -13,6 +13,7 @@ use super::probe::{RecoveryPoints, Subject};
 use super::promise::replicas;
 use crate::plan::Plan;
 use crate::plan::episodes::{Episode, Outcome, Point, Recovery, Strike};
+use crate::run::nemeses::STALL;
 
 /// Replicas commonly send 64 to 1,000 entries at once, or keep that many in memory. Each backlog
 /// has its rank.
@@ -70,12 +71,14 @@ pub(super) fn ranked(plan: &Plan, limits: &Limits, subject: &Subject) -> Vec<Epi
             (Strike::Reset, plan.has_tcp() && host.accepts("reset")),
         ];
         let strikes = Vec::from_iter(strikes.iter().filter(|it| it.1).map(|it| it.0));
+        let has_spares = plan.hosts().iter().filter(|it| it.role == host.role).count() > 2;
         let mut routine = &[][..];
         for observed in subject.recoveries.iter().filter(|it| it.role == host.role) {
             if observed.recovery == Recovery::Routine {
                 routine = &observed.points;
             } else {
-                ranked.extend(of_recovery(observed, routine, &strikes));
+                let episodes = of_recovery(observed, routine, &strikes, has_spares).into_iter();
+                ranked.extend(episodes.filter(|it| !it.1.has_stall || host.accepts(STALL)));
             }
         }
     }
@@ -88,6 +91,7 @@ fn of_recovery(
     RecoveryPoints { role, recovery, points, .. }: &RecoveryPoints,
     routine: &[Point],
     strikes: &[Strike],
+    has_spares: bool,
 ) -> Vec<(usize, Episode)> {
     let mut classes = BTreeMap::<Class, Vec<Option<&Point>>>::new();
     for point in points.iter().map(Some).chain([None]) {
@@ -100,7 +104,9 @@ fn of_recovery(
         strike: Some(strike),
         has_stall,
         // Otherwise a peer that has all data would replace the leader.
-        has_bare_majority: strike == Strike::KillWithLeader && *recovery != Recovery::Failover,
+        has_bare_majority: has_spares
+            && strike == Strike::KillWithLeader
+            && *recovery != Recovery::Failover,
         ..Episode::observing(role, recovery.clone())
     };
     let mut ranked = Vec::new();
@@ -120,7 +126,7 @@ fn of_recovery(
             }
         }
     }
-    if let Recovery::Command(_) = recovery {
+    if has_spares && matches!(recovery, Recovery::Command(_)) {
         let plain = episode(None, Strike::LosePeer, false);
         ranked.push((2, Episode { has_bare_majority: true, ..plain }));
     }

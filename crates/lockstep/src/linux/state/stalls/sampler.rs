@@ -49,6 +49,8 @@ enum Pool {
 #[derive(Debug)]
 pub(crate) struct Sampler {
     pub(crate) search: Search,
+    /// Whether the search for races is only for instructions.
+    pub(crate) skips_calls: bool,
     pub(crate) rng: Rng,
     /// A site that is more promising is listed several times.
     pools: BTreeMap<Pool, Vec<Site>>,
@@ -95,6 +97,7 @@ impl Sampler {
     pub(crate) fn new(seed: u64) -> Sampler {
         Sampler {
             search: Search::Off,
+            skips_calls: false,
             rng: Rng::new(seed, Stream::Stalls),
             pools: BTreeMap::new(),
             instructions: BTreeSet::new(),
@@ -195,7 +198,8 @@ impl Sampler {
     }
 
     fn choose(&mut self) -> Option<Site> {
-        let shares = self.pools.iter();
+        let is_call = |pool: &Pool| matches!(pool, Pool::Effects | Pool::Logs);
+        let shares = self.pools.iter().filter(|it| !(self.skips_calls && is_call(it.0)));
         let shares: Vec<_> =
             shares.flat_map(|(pool, sites)| vec![sites; pool.weight(self.search)]).collect();
         let sites = shares.get(self.rng.below(shares.len().max(1)))?;
