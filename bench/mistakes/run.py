@@ -2,7 +2,8 @@
 """Puts typical mistakes into the solved starters, and reports which ones fail their challenge.
 
 Each TOML file in this folder has one table per mistake. Its `edits` replace text in the starter's
-main source file. A file's top-level `edits` apply to all of its mistakes.
+main source file. A file's top-level `edits` apply to all of its mistakes. C++ has no starter, so
+its mistakes edit `node.cpp` from this folder.
 """
 
 import argparse
@@ -18,6 +19,23 @@ from dataclasses import dataclass
 from pathlib import Path
 
 OUTCOMES = ("official", "search", "MISSED", "unknown")
+
+
+@dataclass
+class Language:
+    sources: str  # A glob that matches the main source file, and otherwise only SUPPORT_FILES.
+    build: list[str]  # In this command, {} is the main source file.
+
+
+LANGUAGES = {
+    "cpp": Language("node.cpp", ["c++", "-std=c++17", "-O2", "-g", "-pthread", "-o", "node", "{}"]),
+    "go": Language("main.go", ["make", "build"]),
+    "java": Language("*.java", ["make", "build"]),
+    "javascript": Language("*.js", ["node", "--check", "{}"]),
+    "python": Language("*.py", [sys.executable, "-m", "py_compile", "{}"]),
+    "rust": Language("src/*.rs", ["make", "build"]),
+}
+SUPPORT_FILES = {"Json.java", "Node.java", "main.rs", "node.js", "node.py"}
 
 
 @dataclass
@@ -52,19 +70,21 @@ def build(glomers: str, mistake: Mistake, project: Path) -> None:
     if (project / "glomers.toml").exists():
         shutil.rmtree(project)
     project.mkdir(parents=True, exist_ok=True)
-    require(glomers, "new", ".", "--challenge", mistake.challenge, "--language", mistake.language)
-    program = tomllib.loads((project / "glomers.toml").read_text())["project"]["bin"]
-    source = project / ("main.go" if mistake.language == "go" else program)
+    if mistake.language == "cpp":
+        shutil.copy(Path(__file__).with_name("node.cpp"), project)
+        settings = f'[project]\nchallenge = "{mistake.challenge}"\nbin = "./node"\n'
+        (project / "glomers.toml").write_text(settings)
+    else:
+        require(glomers, "new", ".", "-c", mistake.challenge, "--language", mistake.language)
+    language = LANGUAGES[mistake.language]
+    [source] = (path for path in project.glob(language.sources) if path.name not in SUPPORT_FILES)
     text = source.read_text()
     for edit in mistake.edits:
         if (count := text.count(edit["old"])) != 1:
             sys.exit(f"{mistake.name}: {edit['old']!r} occurs {count} times in {source.name}")
         text = text.replace(edit["old"], edit["new"])
     source.write_text(text)
-    if mistake.language == "go":
-        require("make", "build")
-    else:
-        require(sys.executable, "-m", "py_compile", program)
+    require(*(word.replace("{}", source.name) for word in language.build))
 
 
 def judge(glomers: str, challenge: str, project: Path, seed: int) -> str:
@@ -119,6 +139,8 @@ def main() -> None:
             parser.error(f"no mistake's name starts with {prefix}")
     with tempfile.TemporaryDirectory() as temporary:
         root = Path(args.keep or temporary)
+        # Rust projects share a target folder, so that their dependencies are built once.
+        os.environ["CARGO_TARGET_DIR"] = str(root.resolve() / "target")
         for mistake in mistakes:
             build(glomers, mistake, root / mistake.name)
             if args.build_only:
