@@ -10,7 +10,7 @@ use std::{fs, thread};
 use regex::Regex;
 
 use super::pages::Page;
-use crate::support::{Sandbox, program};
+use crate::support::{Sandbox, compile, program};
 
 /// Substrings of the commands that are not run here, each with the reason.
 const NOT_RUN: [(&str, &str); 4] = [
@@ -24,7 +24,7 @@ const NOT_RUN: [(&str, &str); 4] = [
 ];
 
 /// Replacements that make a command quicker or deterministic.
-const SHORTER: [(&str, &str); 8] = [
+const SHORTER: [(&str, &str); 11] = [
     ("glomers keep", "glomers keep --max-seeds 1"),
     ("shrink --max-runs 20", "shrink --max-runs 3"),
     ("shrink store/latest", "shrink store/latest --max-runs 2"),
@@ -37,9 +37,15 @@ const SHORTER: [(&str, &str); 8] = [
         "--time-limit 5 --seeds 0..100",
         "--time-limit 2 --recovery-time 1 --node-count 2 --rate 20 --seeds 0..2",
     ),
+    ("--seeds 0..40 --shard", "--seeds 0..4 --shard"),
+    ("cluster.toml --budget 10m", "cluster.toml --budget 10m --strategy points --seeds 0..6"),
     (
-        "--node-count 3 --time-limit 2 --format",
-        "--node-count 2 --time-limit 2 --recovery-time 1 --seed 1 --format",
+        "unsynced-lost --seeds 0..1000",
+        "unsynced-lost --seeds 0..1 --node-count 3 --time-limit 4 --rate 10 --recovery-time 2",
+    ),
+    (
+        "etcd.toml --node-count 3",
+        "etcd.toml --node-count 3 --seeds 0..1 --time-limit 4 --rate 10 --recovery-time 3",
     ),
     ("--time-limit 2 --rate 10", "--virtual --time-limit 2 --recovery-time 3 --seed 1 --rate 10"),
     (
@@ -123,10 +129,8 @@ pub(crate) fn check(pages: &[Page]) -> usize {
 fn run(commands: &[String]) -> Vec<Output> {
     let sandbox = Sandbox::new();
     prepare(sandbox.path());
-    if commands.iter().any(|command| command.starts_with("glomers store")) {
-        let run = "test --virtual -w broadcast --bin ./my-node --node-count 1 --time-limit 1 \
-            --recovery-time 0 --rate 10 --seed 1";
-        sandbox.glomers(run).expect_code(0);
+    if commands.iter().any(|command| command == "cd ../bank") {
+        prepare_bank(&sandbox);
     }
     let mut script = String::new();
     for command in commands {
@@ -162,8 +166,10 @@ fn run(commands: &[String]) -> Vec<Output> {
 impl Step<'_> {
     /// How the output or the exit status differs from the page, if it does.
     fn mismatch(&self, Output { text, status }: &Output, page: &Path) -> Option<String> {
-        // As in `1 invalid`, but not `0 invalid`. A regression test `fails` instead.
-        let verdict = Regex::new("(?i)(^|[^0] +)invalid|^fails ").expect("an expression");
+        // As in `1 invalid`, but not `0 invalid`. A regression test `fails` instead, and JUnit
+        // counts `failures`.
+        let verdict =
+            Regex::new(r#"(?i)(^|[^0] +)invalid|^fails | failures="[1-9]"#).expect("an expression");
         let expects_failure = self.shown.iter().any(|line| verdict.is_match(line));
         let matches = (status != "0") == expects_failure && pattern(&self.shown).is_match(text);
         (!matches).then(|| {
@@ -212,12 +218,39 @@ fn prepare(directory: &Path) {
     for (folder, name) in [
         ("own-workloads", "queue.toml"),
         ("own-workloads", "queue.go"),
+        ("histories", "history.jsonl"),
+        ("histories", "traces.jsonl"),
         ("races", "counter.go"),
         ("operator-commands", "backup.toml"),
         ("operator-commands", "set_client.py"),
     ] {
         fs::copy(book.join(folder).join(name), directory.join(name)).expect("writable");
     }
+}
+
+/// Creates the reader's own service, with one bug and one harmless error that needs review.
+fn prepare_bank(sandbox: &Sandbox) {
+    let traits = r#"#define TRAITS "retries-resets apologizes""#;
+    sandbox.write("bank/bank.c", format!("{traits}\n{}", include_str!("../nodes/bank.c")));
+    sandbox.write("bank/shop.h", include_str!("../nodes/shop.h"));
+    sandbox.write("bank/cluster.toml", include_str!("bank.toml"));
+    compile(&sandbox.path().join("bank"), "cc -w -o bank bank.c");
+}
+
+/// The lines of a page that call `glomers` in a block that is not run. In a `text` block, only a
+/// line with a prompt counts, because reports suggest commands too.
+pub(crate) fn outside_console_blocks(page: &Page) -> Vec<&str> {
+    let call = Regex::new(r"(^|[$|;&(])\s*(\w+=\S* +)*(\S*/)?glomers( |$)").expect("an expression");
+    let mut found = Vec::new();
+    for block in page.blocks().into_iter().filter(|block| block.language != "console") {
+        for line in block.lines {
+            let is_output = block.language == "text" && !line.trim_start().starts_with("$ ");
+            if !is_output && call.is_match(line) {
+                found.push(line);
+            }
+        }
+    }
+    found
 }
 
 /// Fails on an exception that no page needs any longer, since it could hide a later mistake.

@@ -75,6 +75,25 @@ fn every_chapter_is_in_the_contents() {
     }
 }
 
+#[test]
+fn every_command_of_a_guide_is_in_a_block_that_is_run() {
+    let book = root().join("docs/src");
+    let contents = fs::read_to_string(book.join("SUMMARY.md")).expect("the page is there");
+    let guides = contents.split("\n# ").find(|part| part.starts_with("Guides\n"));
+    let lines = guides.expect("the book has guides").lines();
+    let names: Vec<&str> =
+        lines.filter_map(|line| line.split_once("](")?.1.strip_suffix(')')).collect();
+    assert!(names.len() > 10, "only {} guides were found", names.len());
+    let mut found = Vec::new();
+    for name in names {
+        let page = Page::read(&book.join(name));
+        for line in commands::outside_console_blocks(&page) {
+            found.push(format!("{name}: {line}"));
+        }
+    }
+    assert!(found.is_empty(), "move these commands to `console` blocks:\n{}", found.join("\n"));
+}
+
 /// Other tests compile and run the files. Those of `first-steps` compare the reports.
 #[test]
 fn every_listing_is_as_in_its_file() {
