@@ -106,7 +106,7 @@ fn a_duplicate_in_one_read_is_invalid_in_strict_mode() {
     let verdict = strict(&lines);
     assert_eq!(verdict.validity, Validity::Invalid);
     assert_eq!(verdict.results.get("duplicated").unwrap().to_string(), "{7 3}");
-    insta::assert_snapshot!(verdict.findings[0].sentence, @"Value 7 appears 3 times in client 1's read at 0.003 s.");
+    insta::assert_snapshot!(verdict.findings[0].sentence, @"Value 7 appears 3 times in client 1's read at 0.003 s, which must list each value once.");
     assert_eq!(compat(&lines).validity, Validity::Valid);
 }
 

@@ -151,7 +151,7 @@ const CASES: &[Case] = &[
         "echo",
         "def handle(r):\n    send('client', {'type': 'echo_ok', 'echo': r['body']['echo'], \
          'in_reply_to': r['body']['msg_id']})",
-        &["sent a message to \"client\", but no node, client or service has that name"],
+        &["sent a message to \"client\", but no node, client or built-in service has that name"],
     ),
     python(
         "`src` is another node's id",

@@ -108,7 +108,7 @@ fn the_cause_of_a_mistake_is_named() {
         ),
         (
             "asks-a-service-that-is-not-there",
-            &["Did you mean seq-kv? The services are lin-kv, lin-tso, lww-kv, seq-kv"],
+            &["Did you mean seq-kv? The built-in services are lin-kv, lin-tso, lww-kv, seq-kv"],
         ),
         (
             "numbers-its-messages",

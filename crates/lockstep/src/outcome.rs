@@ -27,7 +27,7 @@ impl Output {
 
 /// Statistics of a process since it was started.
 ///
-/// All but `kernel_waits` are deterministic.
+/// All but `kernel_waits` are deterministic, unless a thread was [preempted](Notice::Preempted).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Counters {
@@ -44,6 +44,8 @@ pub struct Counters {
     pub wakeups: u64,
     /// Pauses of threads that kept reading the clock, or yielding, without waiting.
     pub pauses: u64,
+    /// Stops of threads in loops without a system call.
+    pub loop_stops: u64,
     /// Waits in the kernel that the supervisor did not intercept; see [`Notice::WaitedInKernel`].
     pub kernel_waits: u64,
     /// Threads and processes that were created.

@@ -100,10 +100,10 @@ fn diagnose(records: &mut dyn Iterator<Item = Record>, question: &Question) -> T
     let run = Recording::read(records, question);
     let case = Case::new(&run, question);
     let mut evidence = detectors::run(&case);
-    if let Some(stalls) = question.kind.and_then(|_| story::stalls::describe(&run)) {
-        // The detectors' hints assume that each handler runs without interruption.
-        evidence.iter_mut().for_each(|found| found.hint = None);
-        evidence.insert(if stalls.is_cause { 0 } else { evidence.len() }, stalls);
+    if question.kind.is_some() {
+        story::stalls::add_to(&mut evidence, &case);
+        let first_fact = evidence.iter().take_while(|found| found.is_cause).count();
+        evidence.splice(first_fact..first_fact, story::late::describe(&run));
     }
     // The slow-path detector supplies its own steps.
     let has_path = evidence.iter().any(|found| found.kind == EvidenceKind::SlowPath);

@@ -51,6 +51,9 @@ pub enum ExecuteError {
     /// The executor's [`Cancel`] was canceled.
     #[error("interrupted before there was a result")]
     Canceled,
+    /// A run needed more work than its search allows.
+    #[error("a run exceeded the budget of its search")]
+    OverBudget,
     /// The system refused another thread.
     #[error("can't start a thread for parallel runs: {0}")]
     Thread(#[source] io::Error),

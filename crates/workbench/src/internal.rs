@@ -9,6 +9,7 @@ pub use crate::run::nemeses::script::length::fit_time_limit;
 pub use crate::run::servers::command::TERMINATE;
 pub use crate::run::servers::folders::VOLUMES;
 pub use crate::search::experiment::run_experiment_with;
+pub use crate::search::shrink::brief::shrink_briefly;
 pub use crate::search::sweep::campaign::Campaign;
 pub use crate::search::sweep::cases::{CaseRow, CaseTable, CaseTally, ruled_plan};
 pub use crate::search::sweep::coverage::{PlanCoverage, ServiceResult};
@@ -29,6 +30,11 @@ pub use crate::verdict::results::{Entry, render};
 /// Whether the text of the plan's cluster file has credentials in a key `env`.
 pub fn has_secrets(plan: &crate::plan::Plan) -> bool {
     plan.cluster.as_ref().is_some_and(|file| crate::run::servers::has_secrets(file, &plan.nodes))
+}
+
+/// The [work](glomers_world::internal::work) that the programs of a run have done.
+pub fn work(run: &crate::verdict::Conclusion) -> u64 {
+    run.facts.account.work
 }
 
 /// The timeline of a run.

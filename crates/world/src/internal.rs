@@ -17,6 +17,12 @@ pub use crate::secrets::Secrets;
 pub use crate::world::hardware::{recovered_files, surroundings, thaw};
 pub use crate::world::machines::{connection, hold_connection, reset_connection};
 pub use crate::world::stalls::take_census;
+pub use crate::world::work::work;
+
+/// From now on, a long-tailed latency has no late messages.
+pub fn end_long_tail(world: &mut crate::World) {
+    world.network.end_long_tail();
+}
 
 /// Whether this system supports and permits virtual time. Starts a process, but does not run it.
 pub fn has_virtual_time() -> bool {

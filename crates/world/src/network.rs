@@ -173,6 +173,14 @@ impl Network {
         self.rules.install(rule, self.options.seed)
     }
 
+    /// Gives all later messages the latency that most have under a long tail.
+    pub(crate) fn end_long_tail(&mut self) {
+        let Latency { mean_ms, distribution } = &mut self.options.latency;
+        if *distribution == LatencyDistribution::LongTail {
+            (*mean_ms, *distribution) = (*mean_ms / 2.0, LatencyDistribution::Uniform);
+        }
+    }
+
     /// Reseeds all future random choices. Messages in flight keep their arrival times.
     pub(crate) fn reseed(&mut self, seed: u64) {
         self.options.seed = seed;

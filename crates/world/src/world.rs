@@ -12,6 +12,7 @@ pub(crate) mod stalls;
 mod storm;
 mod stuck;
 mod turn;
+pub(crate) mod work;
 
 use std::fmt;
 use std::time::Duration;

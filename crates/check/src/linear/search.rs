@@ -188,13 +188,13 @@ impl Search {
             Some(stop) => Outcome::GaveUp(match stop {
                 Stop::Steps => {
                     format!(
-                        "the search reached its limit of {} steps{ADVICE}",
+                        "the checker reached its limit of {} steps{ADVICE}",
                         self.allowance.budget().steps
                     )
                 }
                 Stop::Memory => {
                     let mebibytes = self.allowance.budget().memory_bytes >> 20;
-                    format!("the search needed more than {mebibytes} MiB{ADVICE}")
+                    format!("the checker needed more than {mebibytes} MiB{ADVICE}")
                 }
                 Stop::Interrupted | Stop::Lost | Stop::Violation => "it was interrupted".to_owned(),
             }),

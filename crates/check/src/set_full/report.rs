@@ -178,8 +178,11 @@ impl<'a> Summary<'a> {
         let more = ["value is duplicated", "values are duplicated"];
         report_first(&mut findings, &self.duplicated, more, |judged| {
             let Duplicate { count, read } = self.set.duplicates[&judged.number];
-            let text =
-                text!("Value {} appears {count} times in {}.", &judged.value, read.dated("read"));
+            let text = text!(
+                "Value {} appears {count} times in {}, which must list each value once.",
+                &judged.value,
+                read.dated("read")
+            );
             Finding::of(FindingKind::Duplicated, text, [read.index]).about(&judged.value)
         });
         let more = ["value was read but not added", "values were read but not added"];

@@ -56,9 +56,9 @@ impl Decision {
         match self {
             Self::Unneeded | Self::Explained(Witness { .. }) | Self::Refuted => None,
             Self::Open => Some(
-                "The history does not show in which order some keys were written, and the search \
-                 for a valid order reached its limit. Record a shorter history, use fewer clients, \
-                 or read each key before writing it.",
+                "The history does not show in which order some keys were written, and the checker \
+                 reached its limit before it found a valid order. Record a shorter history, use \
+                 fewer clients, or read each key before writing it.",
             ),
         }
     }

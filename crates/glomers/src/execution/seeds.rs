@@ -7,7 +7,7 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 use glomers_workbench::executor::{ExecuteError, Executor, Job, Nodes};
-use glomers_workbench::internal::{Campaign, ruled_plan};
+use glomers_workbench::internal::{Campaign, ruled_plan, work};
 use glomers_workbench::plan::Plan;
 use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::{CheckedPlan, Event, RunError};
@@ -59,6 +59,10 @@ pub(crate) struct UnstoredRun {
 }
 
 impl UnstoredRun {
+    pub(crate) fn work(&self) -> u64 {
+        work(&self.concluded.conclusion)
+    }
+
     /// Writes the run directory that [`run`](super::run) would write. `request` must have the
     /// run's plan.
     pub(crate) fn store(self, request: &Request<'_>) -> Result<Report, TestError> {

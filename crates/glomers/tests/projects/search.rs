@@ -1,17 +1,20 @@
 //! The search that follows the official test of a challenge.
 
 use std::fs;
+use std::process::Command;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
 
-use super::{can_try, new_project};
+use super::{can_try, compile_with_libraries, new_project};
 use crate::support::requirements::is_installed;
 use crate::support::{Sandbox, eventually_within, has_virtual_time, program, send};
 
-/// Writes the Python starter of a challenge with a mistake, and returns its path.
+/// Writes a starter with a mistake in one file, and returns the path of that file.
 fn plant(sandbox: &Sandbox, challenge: &str, file: &str, right: &str, wrong: &str) -> String {
-    let path = new_project(sandbox, "python", challenge).join(file);
+    let extension = file.rsplit('.').next().expect("the name has a last part");
+    let language = if extension == "py" { "python" } else { extension };
+    let path = new_project(sandbox, language, challenge).join(file);
     let text = fs::read_to_string(&path).expect("the project has the file");
     assert!(text.contains(right));
     fs::write(&path, text.replace(right, wrong)).expect("it is writable");
@@ -46,6 +49,88 @@ fn a_failure_after_a_change_of_leader_shows_the_election() {
         plant(&sandbox, "7b", "lin_kv.py", r#" and request["log_end"] >= self.log_end()"#, "");
     let ended = sandbox.glomers(format!("challenge 7b {node} --virtual --seed 1"));
     ended.expect_code(1).expect_said(&[" takes over from n", "`request_vote_ok` from n"]);
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_write_that_is_retried_after_a_timeout_fails_with_late_replies() {
+    let Some(sandbox) = can_try("python3", "--version").then(Sandbox::new) else { return };
+    let retries = "not in (PRECONDITION_FAILED, 0)";
+    let node = plant(&sandbox, "4", "g_counter.py", "!= PRECONDITION_FAILED", retries);
+    let ended = sandbox.glomers(format!("challenge 4 {node} --virtual --seed 1"));
+    ended.expect_code(1).expect_said(&["acknowledged adds sum to", "but fails with late replies."]);
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_read_of_a_map_without_its_lock_is_reported_with_one_stall_and_both_lines() {
+    let Some(sandbox) = can_try("go", "version").then(Sandbox::new) else { return };
+    let read = "\t\tfor message := range known {";
+    let wrong = format!("mutex := new(sync.Mutex); mutex.Lock()\n{read}");
+    let source = plant(&sandbox, "3b", "main.go", &format!("mutex.Lock()\n{read}"), &wrong);
+    if !compile_with_libraries(&sandbox.path().join("go-3b"), "go build -o node .") {
+        return;
+    }
+    let text = fs::read_to_string(source).expect("it is there");
+    let lines = |code: &str| {
+        let found = text.lines().zip(1..).filter(|(line, _)| line.contains(code));
+        Vec::from_iter(found.map(|(_, number)| format!("main.go:{number}")))
+    };
+    let ended = sandbox.glomers("challenge 3b go-3b/node --virtual --seed 1");
+    ended.expect_code(1).expect_said(&["concurrent map iteration and map write", &lines(read)[0]]);
+    let stall = ended.stdout.lines().find(|line| line.starts_with("While a thread of"));
+    let is_at = |write: &String| stall.is_some_and(|stall| stall.contains(write));
+    assert!(lines("] = true").iter().any(is_at), "{}", ended.stdout);
+    sandbox.glomers("replay store/latest/shrunk.txt").expect_code(1);
+}
+
+/// The sites in generated code differ with the JVM, so this allows more seeds than a challenge has.
+#[test]
+#[ignore = "needs Java"]
+fn stalls_reach_the_gap_between_contains_key_and_put() {
+    let Some(sandbox) = can_try("javac", "--version").then(Sandbox::new) else { return };
+    let right = "synchronized (this) {\n            List<Object> log = logs.computeIfAbsent(";
+    let wrong = format!("if (!logs.containsKey(key)) logs.put(key, new ArrayList<>());\n{right}");
+    let source = plant(&sandbox, "5a", "Kafka.java", right, &wrong);
+    let text = fs::read_to_string(&source).expect("it is there");
+    let concurrent = "logs = new java.util.concurrent.Concurrent";
+    fs::write(source, text.replace("logs = new ", concurrent)).expect("it is writable");
+    super::make(&sandbox, &sandbox.path().join("java-5a"), "build").expect_code(0);
+    let sweep = "sweep -w kafka --bin java-5a/node.sh --node-count 1 --strategy stalls \
+        --seeds 0..40 --stop-at-first";
+    sandbox.glomers(sweep).expect_code(1).expect_said(&["offset 0"]);
+}
+
+/// Compiles `waits.c` to `./node`.
+fn waiting_node() -> Option<Sandbox> {
+    let sandbox = can_try("cc", "--version").then(Sandbox::new)?;
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/waits.c");
+    let mut compile = Command::new("cc");
+    compile.args(["-g", "-pthread", "-o", "node", source]).current_dir(sandbox.path());
+    sandbox.run(&mut compile).expect_code(0);
+    Some(sandbox)
+}
+
+#[test]
+fn a_deadlock_is_described_and_located_with_any_number_of_jobs() {
+    let Some(sandbox) = waiting_node() else { return };
+    let [one, three] = [1, 3].map(|jobs| {
+        let line = format!("challenge 3a ./node --virtual --seed 1 --jobs {jobs} -- deadlock");
+        let ended = sandbox.glomers(line);
+        ended.expect_code(1).expect_said(&["While a thread of n0", "(waits.c:", "a deadlock"]);
+        ended.stdout
+    });
+    assert_eq!(one, three);
+    assert!(!one.contains("more fault") && !one.contains("never served"), "{one}");
+}
+
+#[test]
+#[ignore = "takes long"]
+fn a_node_that_polls_gets_only_a_part_of_the_search_and_is_told_so() {
+    let Some(sandbox) = waiting_node() else { return };
+    let challenge = |mode| sandbox.glomers(format!("challenge 3a ./node --virtual -- {mode}"));
+    challenge("correct").expect_code(0).expect_said(&["and 8 runs with stalled threads."]);
+    challenge("polls").expect_code(0).expect_said(&["also passes 1 run", "the search's budget"]);
 }
 
 /// A process can have only one tracer.

@@ -76,6 +76,9 @@ pub struct Site {
     pub hit: u32,
     /// If the point calls a function: how many of its stores the thread executes first.
     pub stores: u32,
+    /// Whether the thread that reads stdin passes it. That thread would be the first to reach code
+    /// that all threads share, and no request can overtake it.
+    pub is_of_worker: bool,
 }
 
 /// Identifies a stall of one program.
@@ -128,7 +131,7 @@ impl Point {
 
 impl From<Point> for Site {
     fn from(point: Point) -> Site {
-        Site { point, hit: 1, stores: 0 }
+        Site { point, hit: 1, stores: 0, is_of_worker: false }
     }
 }
 

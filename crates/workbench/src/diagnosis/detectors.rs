@@ -78,7 +78,7 @@ const DETECTORS: &[&[Detector]] = &[
         handlers::peer_never_replies,
         replies::no_reply,
     ],
-    &[waits::no_recovery],
+    &[waits::deadlock, waits::no_recovery],
     &[counters::totals],
     &[results::not_found],
 ];

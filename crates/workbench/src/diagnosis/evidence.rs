@@ -105,6 +105,8 @@ pub enum EvidenceKind {
     SameReplyTwice,
     /// The last changes of the leader.
     Takeovers,
+    /// A node stopped replying, although it waited for no other host.
+    Deadlock,
 }
 
 /// A statement about the nodes' messages on which a trail relies. Periods are ranges of sequence

@@ -9,7 +9,7 @@ use glomers_world::{ClockKind, DeliveryOrder, Journal, World};
 use super::pool::check;
 use super::{Cancel, ExecuteError};
 use crate::run::cluster::Hosting;
-use crate::run::{CheckedPlan, Event, Observer, RunError, Runner};
+use crate::run::{CheckedPlan, Ending, Event, Observer, RunError, Runner};
 use crate::verdict::{Analysis, Conclusion};
 
 /// A plan to run, and what to record of its run.
@@ -19,6 +19,7 @@ pub struct Job<'a> {
     world: World,
     order: DeliveryOrder,
     keeps_history: bool,
+    max_work: Option<u64>,
     on_event: Option<EventHandler<'a>>,
 }
 
@@ -42,7 +43,14 @@ impl<'a> Job<'a> {
     /// Writes the run to this journal. One in memory is returned in the conclusion.
     pub fn with_journal(plan: &'a CheckedPlan, journal: Journal) -> Self {
         let world = World::new(plan.world_options(ClockKind::Virtual), journal);
-        Self { plan, world, order: plan.delivery_order(), keeps_history: false, on_event: None }
+        Self {
+            plan,
+            world,
+            order: plan.delivery_order(),
+            keeps_history: false,
+            max_work: None,
+            on_event: None,
+        }
     }
 
     /// Also records the history.
@@ -61,6 +69,11 @@ impl<'a> Job<'a> {
         Self { order, ..self }
     }
 
+    /// Abandons the run after this much work, unless it has a sign of a failure.
+    pub(crate) fn within(self, max_work: Option<u64>) -> Self {
+        Self { max_work, ..self }
+    }
+
     /// The world before the run, for example to watch its messages.
     pub fn world(&mut self) -> &mut World {
         &mut self.world
@@ -76,7 +89,7 @@ impl<'a> Job<'a> {
         hosting: Hosting,
         cancel: &Cancel,
     ) -> Result<Finished, ExecuteError> {
-        let Self { plan, mut world, order, keeps_history, on_event } = self;
+        let Self { plan, mut world, order, keeps_history, max_work, on_event } = self;
         if let Some(signal) = cancel.signal_source() {
             world.set_interrupt(signal);
         }
@@ -84,9 +97,13 @@ impl<'a> Job<'a> {
         let mut recorder = Recorder { analysis, history: keeps_history.then(Vec::new), on_event };
         let no_signal = AtomicUsize::new(0);
         let runner = Runner::of(plan, mode, world, hosting, &mut recorder, &no_signal);
-        let ended = runner.in_order(order).until(cancel).run();
+        let ended = runner.in_order(order).until(cancel, max_work).run();
         check(cancel)?;
-        let conclusion = Conclusion::draw(plan, ended?, recorder.analysis);
+        let ended = ended?;
+        if max_work.is_some() && matches!(ended.ending, Ending::Interrupted { .. }) {
+            return Err(ExecuteError::OverBudget);
+        }
+        let conclusion = Conclusion::draw(plan, ended, recorder.analysis);
         // The checkers may have been interrupted in the meantime.
         check(cancel)?;
         let conclusion = conclusion.map_err(RunError::Journal)?;

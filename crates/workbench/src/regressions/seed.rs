@@ -9,7 +9,6 @@ use crate::plan::Plan;
 use crate::run::CheckedPlan;
 use crate::run::requests::Entry;
 use crate::search::controls::{Choices, Settled};
-use crate::search::judge::Conditions;
 use crate::search::sweep::{SeedResult, Verdict};
 use crate::verdict::Failure;
 
@@ -47,15 +46,15 @@ impl Seed {
         let Settled { plan, run, .. } =
             Choices::of(&plan).settle(&CheckedPlan::new(plan)?, run, |run| run)?;
         let is_missed = plan.load.is_planned && run.facts.account.has_missed_trigger();
-        // A kept test does not record who chose its load and its latency.
-        let conditions = Conditions { is_varied: false, has_stragglers: true };
-        let result = SeedResult::of(plan.seed, &run, conditions);
+        // A kept test does not record who chose its load.
+        let result = SeedResult::of(plan.seed, &run, false);
         let outcome = match &result.failure {
             Some(failure) if kept.recurs_in(failure) => Outcome::SameFailure,
             Some(_) => Outcome::OtherFailure,
             None if result.validity == Verdict::Valid && is_missed => Outcome::Missed,
             None if result.validity == Verdict::Valid => Outcome::Valid,
-            None if result.tested_too_little => Outcome::Inconclusive,
+            // Before revision 6, a long tail of latencies could fail the final reads.
+            None if result.tested_too_little || run.lacks_final_reads() => Outcome::Inconclusive,
             None => Outcome::Unknown,
         };
         let virtual_time = run.ended_at.since(Time::ZERO);

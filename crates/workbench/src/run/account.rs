@@ -40,6 +40,8 @@ pub struct Account {
     /// Whether the run has a test program that never reached a server.
     pub(crate) is_test_isolated: bool,
     #[serde(skip)]
+    pub(crate) work: u64,
+    #[serde(skip)]
     pub(crate) logs: Logs,
     /// For each host, as of the end of the run.
     #[serde(skip)]

@@ -16,6 +16,7 @@ use glomers_check::{Mode, Operation, OperationKind};
 use glomers_node::{Random, Time};
 use glomers_protocol::NodeId;
 use glomers_world::internal::stalls::Stalling;
+use glomers_world::internal::{end_long_tail, work};
 use glomers_world::{ClockKind, DeliveryOrder, ExitReport, World};
 
 use super::CheckedPlan;
@@ -55,6 +56,8 @@ pub struct Runner<'a> {
     signal: &'a AtomicUsize,
     /// Ends a run whose result is no longer needed.
     cancel: Option<&'a Cancel>,
+    /// Ends a run without a sign of a failure, as interrupted.
+    max_work: Option<u64>,
     /// When to stop without healing, counted from `origin`.
     stop_at: Option<Time>,
     /// The delivery order of messages between nodes. It takes effect once the first operation may
@@ -146,6 +149,7 @@ impl<'a> Runner<'a> {
             observer,
             signal,
             cancel: None,
+            max_work: None,
             stop_at: None,
             origin: Time::ZERO,
             reseeding: None,
@@ -166,9 +170,9 @@ impl<'a> Runner<'a> {
         Self { order: Some(order), ..self }
     }
 
-    /// Ends the run as interrupted once `cancel` is canceled.
-    pub(crate) fn until(self, cancel: &'a Cancel) -> Self {
-        Self { cancel: Some(cancel), ..self }
+    /// Ends the run as interrupted once `cancel` is canceled, or after `max_work`.
+    pub(crate) fn until(self, cancel: &'a Cancel, max_work: Option<u64>) -> Self {
+        Self { cancel: Some(cancel), max_work, ..self }
     }
 
     /// Ends the run as interrupted, this long after its first operation could start.
@@ -208,6 +212,7 @@ impl<'a> Runner<'a> {
             stalls_threads: nemeses::stalling(&self.plan) == Stalling::Anywhere,
             stall_restriction: self.cluster.stall_restriction(&self.world),
             thread_switches: self.cluster.thread_switches(&self.world),
+            work: work(&self.world),
             restarts: mem::take(&mut self.cluster.restarts),
             commands: self.cluster.command_tallies(&self.world),
             file_uses: self.cluster.file_uses(&self.world),
@@ -300,6 +305,10 @@ impl<'a> Runner<'a> {
     /// Gives the nodes time to recover, and runs the final operations, if the workload has any.
     fn finish(&mut self) -> Result<(), Stop> {
         let Some(mut generator) = self.workload.final_generator.take() else { return Ok(()) };
+        // Late messages could fail the final reads of a correct node.
+        if self.plan.revision >= 6 {
+            end_long_tail(&mut self.world);
+        }
         self.observer.event(&Event::Recovering { pause: self.plan.recovery });
         let end = self.elapsed() + self.plan.recovery;
         while self.elapsed() < end {
@@ -335,7 +344,10 @@ impl<'a> Runner<'a> {
 
     /// Processes the results of the last turn, unless the run must end early.
     fn process_completions(&mut self, generator: &mut dyn Generator) -> Result<(), Stop> {
-        if self.stop_at.is_some_and(|at| at <= self.elapsed()) {
+        let is_spent = self.max_work.is_some_and(|max| work(&self.world) > max)
+            && self.reported_assertions == 0
+            && !self.observer.has_failed();
+        if is_spent || self.stop_at.is_some_and(|at| at <= self.elapsed()) {
             return Err(Stop::Early(Ending::Interrupted { signal: 0 }));
         }
         let has_failed = match self.plan.revision {

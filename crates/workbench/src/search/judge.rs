@@ -130,20 +130,10 @@ fn rule(
     Ok(ruling)
 }
 
-/// The conditions that a search has chosen for a run.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Conditions {
-    /// Whether it has chosen the load. Otherwise a valid run may be as short as the user likes.
-    pub(crate) is_varied: bool,
-    /// Whether some messages are so slow that final reads fail on correct nodes too.
-    pub(crate) has_stragglers: bool,
-}
-
-/// Whether the conditions left too little to check, so that the run is neither valid nor invalid.
-pub(crate) fn is_inconclusive(run: &Conclusion, conditions: Conditions) -> bool {
-    let is_as_requested = !conditions.is_varied && run.validity == Validity::Valid;
-    run.sufficiency != Sufficiency::Sufficient && !is_as_requested
-        || conditions.has_stragglers && run.lacks_final_reads()
+/// Whether a run left too little to check, so that it is neither valid nor invalid. Unless the
+/// search has varied the load, a valid run may be as short as the user likes.
+pub(crate) fn is_inconclusive(run: &Conclusion, is_varied: bool) -> bool {
+    run.sufficiency != Sufficiency::Sufficient && (is_varied || run.validity != Validity::Valid)
 }
 
 impl Evidence {

@@ -7,6 +7,7 @@
 //! is tried twice. The passes are:
 //!
 //! - Drop whole `episodes`, if a sweep has planned some.
+//! - Bisect the stalls of threads.
 //! - Keep only the operations that the finding cites. If that is not enough and the failure is
 //!   late, run shorter versions of the test with other seeds, and continue with an earlier failure
 //!   of the same kind.
@@ -15,12 +16,14 @@
 //! - Give each gap between two events the shortest round length that still fails.
 //! - Keep only the delays that matter.
 //!
+//! - `brief`: only the first steps, within a budget;
 //! - `scenario`: the run as its choices, and the edits;
 //! - `passes`: the changes to try, and their order;
 //! - `seeds`: runs with other seeds, which find an earlier failure or show that seeds don't matter;
 //! - `trials`: a lazy iterator over the runs that a pass needs;
 //! - `tried`: the outcome of a run, and the operations involved in its failure.
 
+pub(crate) mod brief;
 mod episodes;
 mod passes;
 mod scenario;
@@ -28,13 +31,14 @@ mod seeds;
 mod trials;
 mod tried;
 
+use std::cell::Cell;
 use std::fmt;
 use std::ops::ControlFlow;
 
 use glomers_check::Validity;
 use glomers_world::LinkDelay;
 
-use self::passes::{PASSES, Pass, Position};
+use self::passes::{FIRST_PASSES, PASSES, Pass, Position};
 use self::scenario::Scenario;
 use self::trials::{Trials, Tried};
 pub use self::tried::TriedRun;
@@ -171,6 +175,7 @@ pub struct Shrinker {
     expected: TriedRun,
     runs: u64,
     max_runs: u64,
+    work_left: u64,
     tried: Tried,
     is_stopped: bool,
 }
@@ -204,6 +209,7 @@ impl Shrinker {
             replay: replay.clone(),
             runs: 1,
             max_runs,
+            work_left: u64::MAX,
             tried: Tried::default(),
             is_stopped: false,
         })
@@ -234,8 +240,10 @@ impl Shrinker {
         let mut passes: Vec<PassCounts> =
             PASSES.iter().map(|pass| PassCounts { name: pass.name, tried: 0, kept: 0 }).collect();
         self.drop_episodes(progress, run_plans)?;
-        // The first pass often leaves so little that there is no need for an earlier failure.
-        self.run_pass(&PASSES[0], &mut passes[0], progress, run_plans)?;
+        // These often leave so little that there is no need for an earlier failure.
+        for (pass, counts) in PASSES.iter().zip(&mut passes).take(FIRST_PASSES) {
+            self.run_pass(pass, counts, progress, run_plans)?;
+        }
         self.find_earlier_failure(progress, run_plans)?;
         // The times of a planned fault are those of its request, and an outage needs its length.
         let is_planned = self.replay.is_planned();
@@ -245,7 +253,7 @@ impl Shrinker {
                 if is_planned && !matches!(pass.name, "faults" | "operations") {
                     continue;
                 }
-                if index > 0 && pass.seeds > 1 {
+                if index >= FIRST_PASSES && pass.seeds > 1 {
                     self.test_luck(progress, run_plans)?;
                 }
                 self.run_pass(pass, counts, progress, run_plans)?;
@@ -277,15 +285,16 @@ impl Shrinker {
             progress(Progress { size, runs: self.runs });
             let ended = run_plans(&mut trials.by_ref().take(runs_left), &mut |run| {
                 self.runs += 1;
+                self.work_left = self.work_left.saturating_sub(run.work);
                 if run.fails_like(&self.expected) {
                     found = Some(run);
                     return ControlFlow::Break(());
                 }
                 progress(Progress { size, runs: self.runs });
-                ControlFlow::Continue(())
+                if self.work_left == 0 { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
             });
             self.is_stopped = match ended {
-                Ok(()) => found.is_none() && trials.next().is_some(),
+                Ok(()) => self.work_left == 0 || found.is_none() && trials.next().is_some(),
                 Err(ExecuteError::Canceled) => true,
                 Err(error) => return Err(error),
             };
@@ -319,12 +328,19 @@ pub(crate) fn try_plan(
 ) -> Result<TriedRun, ExecuteError> {
     let plan = CheckedPlan::new(plan)?;
     let Finished { conclusion, history } = executor.run(Job::new(&plan).with_history())?;
+    let work = Cell::new(conclusion.facts.account.work);
     let is_excused = conclusion.failure.is_some() && {
-        let control = |plan: &CheckedPlan| Ok(executor.run(Job::new(plan))?.conclusion);
+        let control = |plan: &CheckedPlan| {
+            let run = executor.run(Job::new(plan))?.conclusion;
+            work.update(|work| work + run.facts.account.work);
+            Ok(run)
+        };
         let decisive = choices.review(&plan, &conclusion, control, |run| run)?.replacement;
         decisive.is_some_and(|(_, run)| run.validity == Validity::Valid)
     };
-    Ok(if is_excused { TriedRun::default() } else { TriedRun::new(&plan, conclusion, &history) })
+    let run =
+        if is_excused { TriedRun::default() } else { TriedRun::new(&plan, conclusion, &history) };
+    Ok(TriedRun { work: work.get(), ..run })
 }
 
 #[cfg(test)]

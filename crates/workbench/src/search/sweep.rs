@@ -51,7 +51,7 @@ pub use self::limits::Swarm;
 pub use self::released::{sweep, vary, with_default_faults};
 pub use self::report::{Group, Report};
 pub use self::seed::Seed;
-use super::judge::{Conditions, is_inconclusive};
+use super::judge::is_inconclusive;
 use crate::plan::cases::CaseResult;
 use crate::run::account::CommandTally;
 use crate::run::nemeses::STALL;
@@ -190,12 +190,12 @@ impl From<Verdict> for Validity {
 impl SeedResult {
     /// The result of a run with this seed.
     pub fn new(seed: u64, variation: String, conclusion: &Conclusion, behavior: Behavior) -> Self {
-        let conditions = Conditions { is_varied: !variation.is_empty(), has_stragglers: false };
-        Self { variation, behaviour: behavior, ..Self::of(seed, conclusion, conditions) }
+        let is_varied = !variation.is_empty();
+        Self { variation, behaviour: behavior, ..Self::of(seed, conclusion, is_varied) }
     }
 
-    pub(crate) fn of(seed: u64, conclusion: &Conclusion, conditions: Conditions) -> Self {
-        let is_inconclusive = is_inconclusive(conclusion, conditions);
+    pub(crate) fn of(seed: u64, conclusion: &Conclusion, is_varied: bool) -> Self {
+        let is_inconclusive = is_inconclusive(conclusion, is_varied);
         let sentence = match conclusion.headline {
             None if is_inconclusive => {
                 format!("Only {} succeeded.", count(conclusion.counts.ok, "operation"))

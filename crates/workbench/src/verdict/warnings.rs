@@ -288,8 +288,8 @@ pub(super) fn of_silence(plan: &Plan) -> Option<Warning> {
     const REPLICATED: [&str; 6] =
         ["broadcast", "g-set", "g-counter", "pn-counter", "kafka", "lin-kv"];
     let has_peers = plan.nodes.len().min(plan.concurrency) > 1 && plan.operations.is_none();
-    let sentence = "The nodes sent no message to each other or to a service. If they share files \
-        or sockets instead, latency and network faults have no effect on them.";
+    let sentence = "The nodes sent no message to each other or to a built-in service. If they \
+        share files or sockets instead, latency and network faults have no effect on them.";
     (has_peers && REPLICATED.contains(&plan.workload.as_str()))
         .then(|| Warning::new(WarningKind::NodeNote, 1, sentence))
 }

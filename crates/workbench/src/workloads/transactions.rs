@@ -101,6 +101,7 @@ pub(super) struct Transactions {
     write: &'static str,
     keys: Keys,
     max_length: u64,
+    read_probability: f64,
 }
 
 /// A micro-operation on a key.
@@ -116,7 +117,18 @@ impl Transactions {
             write,
             keys: Keys::new(settings),
             max_length: settings.count(&MAX_TXN_LENGTH) as u64,
+            read_probability: 0.5,
         }
+    }
+
+    /// Mostly writes, and replaces each key after two writes, unless a setting is about keys. A
+    /// race in creating a key needs concurrent first writes.
+    pub(super) fn with_short_lived_keys(mut self, settings: &Settings) -> Self {
+        if !settings.names().any(|name| SETTINGS_OF_KEYS.iter().any(|it| it.name == name)) {
+            (self.keys.in_use, self.keys.next, self.keys.max_writes) = (vec![0], 1, 2);
+            self.read_probability = 0.125;
+        }
+        self
     }
 
     /// The next transaction.
@@ -131,10 +143,10 @@ impl Transactions {
         micro_operation(if written.is_some() { self.write } else { "r" }, key, written.into())
     }
 
-    /// Generates a micro-operation. Reads and writes are equally frequent.
+    /// Generates a micro-operation.
     pub(super) fn next_access(&mut self, random: &mut Random) -> Access {
         let index = self.keys.generate(random);
-        if random.chance(0.5) {
+        if random.chance(self.read_probability) {
             return Access { key: self.keys.read(index), written: None };
         }
         let (key, written) = self.keys.write(index);

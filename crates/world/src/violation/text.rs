@@ -72,7 +72,8 @@ impl ProtocolViolation {
                 format!("sent a message to \"{dest}\", but no node or client has that name")
             }
             ViolationKind::UnknownDestination { dest } => format!(
-                "sent a message to \"{dest}\", but no node, client or service has that name. {}",
+                "sent a message to \"{dest}\", but no node, client or built-in service has that \
+                 name. {}",
                 suggest_services(dest)
             ),
             ViolationKind::UnanswerableRequest { service, reason } => {
@@ -196,7 +197,7 @@ fn suggest_services(name: &str) -> String {
     let names: Vec<&str> = services::ALL.iter().map(|service| service.name).collect();
     let meant = names.iter().find(|service| letters(service) == letters(name));
     let meant = meant.map_or_else(String::new, |service| format!("Did you mean {service}? "));
-    format!("{meant}The services are {}", names.join(", "))
+    format!("{meant}The built-in services are {}", names.join(", "))
 }
 
 #[cfg(test)]

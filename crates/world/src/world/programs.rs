@@ -44,6 +44,8 @@ pub(crate) struct Programs {
     pub(crate) ready: Vec<HostIndex>,
     /// The programs that exited on their own since the last turn.
     pub(crate) exits: Vec<ExitReport>,
+    /// See [`work`](super::work).
+    pub(crate) work: u64,
     /// A reusable buffer for one program's output.
     pub(crate) output: Vec<u8>,
     /// Whether a program that uses the machine's own network has been stepped or killed since the
@@ -284,7 +286,9 @@ impl World {
             self.network.delivered(now, arrival, body, &mut self.records);
         });
         written.expect("memory takes whatever is written");
+        let work_before = super::work::of(stepped.process());
         let outcome = stepped.step(now, &input, &mut output);
+        self.programs.work += super::work::of(stepped.process()) - work_before;
         let mut reports = stepped.take_reports();
         if let Some(process) = stepped.process_mut() {
             self.programs

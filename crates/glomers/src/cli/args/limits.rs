@@ -46,6 +46,7 @@ pub(crate) fn of_options(is_set: &dyn Fn(&str) -> bool) -> Limits {
         fixes_storage: is_set("nemesis-kill-storage"),
         fixes_recovery: !are_open(&["recovery-time"]),
         is_official: false,
+        max_work: None,
         strategies: Vec::new(),
     }
 }

@@ -71,7 +71,8 @@ pub(crate) struct PlanArguments {
     latency: Duration,
 
     /// Distribution of the latency. `uniform` ranges from 0 to twice the mean. With `long-tail`,
-    /// one message in 100 takes up to 100 times the mean, and the others take up to the mean.
+    /// one message in 100 takes up to 100 times the mean, and the others take up to the mean. The
+    /// final operations have no such late messages.
     #[arg(long, value_name = "KIND", default_value = "constant")]
     latency_dist: Distribution,
 

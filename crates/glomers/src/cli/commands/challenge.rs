@@ -1,6 +1,7 @@
 //! `glomers challenge` and `glomers demo`: the official commands, on your own node or on the
 //! bundled ones.
 
+mod confirm;
 mod demo;
 mod list;
 mod next;
@@ -10,6 +11,7 @@ mod score;
 mod search;
 mod table;
 
+use std::num::NonZero;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -74,6 +76,11 @@ pub(crate) struct ChallengeArguments {
     /// search, and does not count as solved.
     #[arg(long, value_name = "TIME", value_parser = values::seconds)]
     time_limit: Option<Duration>,
+
+    /// How many runs of the search execute in parallel, at most four per CPU [default: one per
+    /// CPU]. The result does not depend on it.
+    #[arg(short, long, value_name = "NUMBER")]
+    jobs: Option<NonZero<usize>>,
 
     #[command(flatten)]
     common: CommonArguments,
@@ -143,6 +150,7 @@ struct Task<'a> {
     options: String,
     /// The sweeps that follow the challenge's runs, and their options.
     search: Vec<(&'static Sweep, String)>,
+    jobs: Option<NonZero<usize>>,
     /// Overrides the time limit in `options`.
     time_limit: Option<Duration>,
     targets: &'a [&'a str],
@@ -166,6 +174,7 @@ impl ChallengeArguments {
             let unused = [
                 "bin",
                 "time-limit",
+                "jobs",
                 "message-limit",
                 "cpu-limit",
                 "seed",
@@ -184,10 +193,11 @@ impl ChallengeArguments {
             }
             sources.warn_unused(&["nodes"], "with a program of your own");
         }
-        if !self.common.is_virtual
-            && chosen.iter().all(|challenge| self.search(challenge).is_empty())
-        {
-            sources.warn_unused(&["message-limit", "cpu-limit"], "without --virtual");
+        if chosen.iter().all(|challenge| self.search(challenge).is_empty()) {
+            sources.warn_unused(&["jobs"], "without a search");
+            if !self.common.is_virtual {
+                sources.warn_unused(&["message-limit", "cpu-limit"], "without --virtual");
+            }
         }
         let RunLimitArguments { message_limit, cpu_limit } = self.limits;
         let overrides = [
@@ -205,6 +215,7 @@ impl ChallengeArguments {
                 title: challenge.number,
                 options: override_options(&run.all_options(), &overrides),
                 search: search.clone().collect(),
+                jobs: self.jobs,
                 time_limit: self.time_limit,
                 targets: run.targets,
                 figures: run.figures,
@@ -401,7 +412,7 @@ impl CommonArguments {
                 self.format.of_test().print_prose(&line)?;
             }
             let plan = plan::official(options, &[], time_limit, sweep.seeds.start)?;
-            stages.push(Stage { sweep, plan, settings });
+            stages.push(Stage { sweep, plan, settings, jobs: task.jobs });
         }
         let searched = search::run(&stages, self.noise.quiet)?;
         SearchResult::of(&searched).write(directory)?;

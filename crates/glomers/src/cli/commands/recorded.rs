@@ -229,7 +229,7 @@ pub(crate) fn not_reproduced(first: &Conclusion) -> String {
 }
 
 /// The replay of a stored run: its plan, the operations of its journal and its faults.
-fn of_directory(path: &Path, run: &RunFile) -> Result<Replay, CliError> {
+pub(super) fn of_directory(path: &Path, run: &RunFile) -> Result<Replay, CliError> {
     // The run may come from another program with a workload of its own.
     let plan = CheckedPlan::new(run.plan.clone()).map_err(|error| cannot_replay(path, error))?;
     let (history, damage) =

@@ -80,8 +80,7 @@ impl ShrinkArguments {
         print_steps(&shrunk.replay, smallest.history())?;
         let last_line =
             format!("{} {}\n", headline(Validity::Invalid), escape(smallest.sentence()));
-        let choices =
-            shrunk.replay.to_text(&format!("{}\n{}", smallest.sentence(), summary(&shrunk)));
+        let choices = choices(&shrunk, smallest.sentence());
         let store = || settings.record(shrunk.replay.checked());
         let stored = executor.check().is_ok().then(store).transpose()?;
         let Some(report) = stored.filter(|_| executor.check().is_ok()) else {
@@ -93,17 +92,11 @@ impl ShrinkArguments {
             output::print(&format!("{}\n{last_line}", next_steps(&out, None)))?;
             return Err(ExecuteError::Canceled.into());
         };
-        // `glomers keep` reads the origin of the run from the file in its directory.
+        mark_as_shrunk(&report.directory, &choices, original.as_deref())?;
         let mut out = report.directory.join(SHRUNK);
-        write(&out, &choices)?;
         if let Some(requested) = self.out {
             write_out(&requested, &choices)?;
             out = requested;
-        }
-        if let Some(Err(error)) =
-            original.map(|run| relations::link_shrunk(&run, &report.directory))
-        {
-            output::note(&format!("warning: can't link the pages of the two runs: {error}"));
         }
         // A planned failure becomes inevitable with its one fault.
         let runs_left =
@@ -128,6 +121,25 @@ impl ShrinkArguments {
         executor.check()?;
         Ok(ExitStatus::Invalid)
     }
+}
+
+/// The replay file of a shrunk run with this verdict.
+pub(super) fn choices(shrunk: &Shrunk, sentence: &str) -> String {
+    shrunk.replay.to_text(&format!("{sentence}\n{}", summary(shrunk)))
+}
+
+/// Adds the replay file to a stored run, and links its page to that of the original.
+pub(super) fn mark_as_shrunk(
+    run: &Path,
+    choices: &str,
+    original: Option<&Path>,
+) -> Result<(), CliError> {
+    // `glomers keep` reads the origin of the run from this file.
+    write(&run.join(SHRUNK), choices)?;
+    if let Some(Err(error)) = original.map(|original| relations::link_shrunk(original, run)) {
+        output::note(&format!("warning: can't link the pages of the two runs: {error}"));
+    }
+    Ok(())
 }
 
 /// Finds when the failure of a stored run became inevitable, if a few runs can tell.

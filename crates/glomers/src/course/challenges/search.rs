@@ -14,18 +14,21 @@ pub struct Sweep {
     /// The seeds.
     pub seeds: Range<u64>,
     pub(crate) kind: SweepKind,
+    /// The [work](glomers_workbench::internal::work) that its runs may do.
+    pub(crate) budget: u64,
 }
 
 /// What a sweep adds to the official test.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum SweepKind {
-    Overlap,
     /// Every sweep has these in its even seeds.
     StaleReads,
-    /// Only for nodes with threads.
-    Stalls,
+    Overlap,
+    LateReplies,
     Adversary,
     PowerFailures,
+    /// Only for nodes with threads.
+    Stalls,
 }
 
 impl Sweep {
@@ -40,10 +43,22 @@ impl SweepKind {
     pub(crate) fn phrase(self) -> &'static str {
         match self {
             Self::Overlap => "overlapping requests",
+            Self::LateReplies => "late replies",
             Self::StaleReads => "stale reads of seq-kv",
             Self::Stalls => "stalled threads",
             Self::Adversary => "attacks on the leader",
             Self::PowerFailures => "power failures",
+        }
+    }
+
+    /// The sweeps of one challenge add up to about half a minute on one CPU.
+    const fn budget(self) -> u64 {
+        match self {
+            Self::StaleReads | Self::Overlap | Self::LateReplies => 110_000,
+            Self::Stalls => 300_000,
+            Self::Adversary => 500_000,
+            // The task itself demands every seed.
+            Self::PowerFailures => u64::MAX,
         }
     }
 
@@ -60,6 +75,7 @@ macro_rules! sweep {
             options: concat!($first $(, " ", $more)*),
             seeds: 0..$seeds,
             kind: SweepKind::$kind,
+            budget: const { SweepKind::$kind.budget() },
         }
     };
 }
@@ -68,6 +84,17 @@ macro_rules! sweep {
 macro_rules! overlap {
     ($seeds:literal, $($options:literal),*) => {
         sweep!(Overlap, $seeds, $($options),*, "--concurrency 4n --latency-dist exponential")
+    };
+}
+
+/// One message in a hundred takes up to a hundred times the latency. Requests overtake it, and with
+/// 20 ms, the usual timeouts expire.
+macro_rules! late {
+    ($seeds:literal, $($options:literal),*) => {
+        sweep!(
+            LateReplies, $seeds, $($options),*,
+            "--concurrency 4n --latency-dist long-tail --nemesis none"
+        )
     };
 }
 
@@ -103,10 +130,11 @@ pub(super) fn of(challenge: &str) -> &'static [Sweep] {
                 "-w broadcast --node-count 5 --time-limit 5 --rate 30",
                 "--latency 50 --nemesis partition"
             ),
+            late!(2, "-w broadcast --node-count 5 --time-limit 3 --rate 30 --latency 20"),
             stalls!(8, "-w broadcast --node-count 5"),
         ],
         // Their official tests have latency, and requests that overlap.
-        "3d" | "3e" => &[stalls!(2, "-w broadcast --node-count 25")],
+        "3d" | "3e" => &[Sweep { budget: 600_000, ..stalls!(2, "-w broadcast --node-count 25") }],
         "4" => &[
             sweep!(
                 StaleReads,
@@ -119,6 +147,7 @@ pub(super) fn of(challenge: &str) -> &'static [Sweep] {
                 "-w g-counter --node-count 3 --time-limit 2 --rate 100",
                 "--latency 5 --nemesis none"
             ),
+            late!(6, "-w g-counter --node-count 3 --time-limit 4 --rate 50 --latency 20"),
             stalls!(6, "-w g-counter --node-count 3"),
         ],
         "5a" => &[
@@ -135,6 +164,16 @@ pub(super) fn of(challenge: &str) -> &'static [Sweep] {
                 "-w kafka --checks challenge --node-count 2 --time-limit 3 --rate 300",
                 "--latency 2 --nemesis none"
             ),
+            late!(
+                2,
+                "-w kafka --checks challenge --node-count 2 --time-limit 3 --rate 300",
+                "--latency 2"
+            ),
+            late!(
+                2,
+                "-w kafka --checks challenge --node-count 2 --time-limit 10 --rate 50",
+                "--latency 20"
+            ),
             stalls!(6, "-w kafka --checks challenge --node-count 2"),
         ],
         "6a" => &[stalls!(
@@ -149,6 +188,11 @@ pub(super) fn of(challenge: &str) -> &'static [Sweep] {
                 "--time-limit 2 --rate 300",
                 "--consistency-models read-uncommitted --latency 10 --nemesis none"
             ),
+            late!(
+                2,
+                "-w txn-rw-register --checks challenge --node-count 2",
+                "--time-limit 5 --rate 100 --consistency-models read-uncommitted --latency 20"
+            ),
             stalls!(
                 6,
                 "-w txn-rw-register --checks challenge --node-count 2",
@@ -162,6 +206,11 @@ pub(super) fn of(challenge: &str) -> &'static [Sweep] {
                 "--time-limit 2 --rate 300",
                 "--consistency-models read-committed --latency 10 --nemesis none"
             ),
+            late!(
+                2,
+                "-w txn-rw-register --checks challenge --node-count 2",
+                "--time-limit 5 --rate 100 --consistency-models read-committed --latency 20"
+            ),
             stalls!(
                 6,
                 "-w txn-rw-register --checks challenge --node-count 2",
@@ -174,6 +223,7 @@ pub(super) fn of(challenge: &str) -> &'static [Sweep] {
                 "-w lin-kv --node-count 3 --time-limit 10 --rate 100",
                 "--latency 5 --nemesis none"
             ),
+            late!(2, "-w lin-kv --node-count 3 --time-limit 10 --rate 50 --latency 20"),
             STALLED_STORE,
         ],
         "7b" => &[

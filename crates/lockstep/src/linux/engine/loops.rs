@@ -103,6 +103,7 @@ pub(super) fn examine(tree: &mut Tree, id: Id) -> Handled {
         ptrace::resume(tid, Until::Trap)?;
         return Ok(Flow::Runs(id));
     };
+    tree.counters.loop_stops += 1;
     tree.spinning.looped_at_ns = Some(tree.clock.now_ns);
     tree.tasks.thread_mut(id).spin.has_looped = true;
     let wait = match tree.spinning.workload.add(CALLS_PER_STOP) {

@@ -31,6 +31,8 @@ use crate::linux::state::wait::{Event, Wait};
 
 /// The most instructions that a survey executes in one turn.
 const SURVEY_STEPS: u32 = 12_000;
+/// The thread that reads stdin mostly parses, so the others get most surveys.
+const TURNS_PER_SURVEY_OF_READER: usize = 16;
 
 /// Lets the search arm more sites. Call it before the clock advances to a step.
 pub(super) fn begin_step(tree: &mut Tree, now_ns: u64) {
@@ -64,7 +66,7 @@ fn may_stall(tree: &Tree, id: Id) -> bool {
 
 /// Makes the armed sites stop a thread that is about to run.
 pub(super) fn begin_turn(tree: &mut Tree, id: Id) -> Result<()> {
-    tree.stalls.arms.begin_turn();
+    tree.stalls.arms.begin_turn(tree.stalls.reader == Some(id));
     tree.stalls.sampler.survey.steps_left = 0;
     if tree.program.stalling != Stalling::Anywhere || !may_stall(tree, id) {
         return Ok(());
@@ -90,7 +92,8 @@ pub(super) fn begin_turn(tree: &mut Tree, id: Id) -> Result<()> {
         && sampler.survey.credit > 0
         && !sampler.survey.native_threads.contains(&id)
         && arms.all().iter().all(|arm| arm.sample.is_some())
-        && sampler.rng.below(2) == 0;
+        && sampler.rng.below(if arms.is_readers_turn { TURNS_PER_SURVEY_OF_READER } else { 2 })
+            == 0;
     let survey_from = thread.request.as_ref().filter(|_| is_surveyed);
     let survey_from = survey_from.map(|request| request.position().instruction());
     if survey_from.is_some() {
@@ -107,7 +110,10 @@ pub(super) fn begin_turn(tree: &mut Tree, id: Id) -> Result<()> {
 fn watch_generated(tree: &mut Tree, id: Id, survey_from: Option<u64>) {
     let space = tree.stalls.spaces.get(&tree.tasks.process(id).space);
     let wanted = space.filter(|it| !it.handles_traps).map(|space| {
-        let armed = tree.stalls.arms.generated().filter(|it| space.code.is_generated(*it));
+        let arms = &tree.stalls.arms;
+        let armed = arms
+            .generated()
+            .filter(|&it| space.code.is_generated(it) && arms.awaits(&Point::Generated(it)));
         let mut addresses = survey_from.into_iter().chain(armed);
         std::array::from_fn(|_| addresses.next())
     });
@@ -128,6 +134,9 @@ pub(super) fn on_call(tree: &mut Tree, request: &Request) -> Option<Action> {
     let id = Some(request.id).filter(|&id| may_stall(tree, id))?;
     if tree.stalls.sampler.survey.steps_left > 0 {
         watch_generated(tree, id, Some(request.position().instruction()));
+    }
+    if request.number() == libc::SYS_read && request.int(0) == libc::STDIN_FILENO {
+        tree.stalls.reader = Some(id);
     }
     let point = calls::point_of(request)?;
     let hit = tree.stalls.arms.count(&point);
@@ -197,7 +206,9 @@ fn observe(tree: &mut Tree, id: Id, address: u64, point: &Point) {
     if let Some(scouted_ns) = space.scouted_ns
         && let Some(function) = space.code.resolve(address).and_then(|(it, at)| it.function_at(at))
         && let Some(outline) = space.outline_at(address)
-        && sampler.observe_code(point, &outline, function.origin)
+        && let callee = outline.callee.and_then(|callee| space.code.resolve(callee))
+        && let writes_map = callee.is_some_and(|(binary, at)| binary.writes_go_map(at))
+        && sampler.observe_code(point, &outline, function.origin, writes_map)
         // Another process may have reached the site unnoticed.
         && spaces.len() == 1
         && scouted_ns < tree.clock.now_ns

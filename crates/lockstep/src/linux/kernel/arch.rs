@@ -59,6 +59,8 @@ pub(crate) struct Instruction {
 pub(crate) struct Outline {
     pub(crate) range: Range<u64>,
     pub(crate) control: Control,
+    /// The function that it calls directly.
+    pub(crate) callee: Option<u64>,
     /// What it does to memory that other threads may share.
     pub(crate) access: Option<Access>,
     /// The address of data that it names relative to itself.

@@ -35,6 +35,8 @@ pub(crate) struct Stalls {
     /// Whether the search has seen two threads at once. A program that starts a thread per request
     /// has only one between its steps.
     pub(crate) has_had_threads: bool,
+    /// The thread that has last read stdin.
+    pub(crate) reader: Option<Id>,
 }
 
 /// A stalled thread.
@@ -58,6 +60,7 @@ impl Stalls {
             mask: 0,
             restriction: None,
             has_had_threads: false,
+            reader: None,
         }
     }
 

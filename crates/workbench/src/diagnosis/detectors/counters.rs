@@ -43,8 +43,8 @@ pub(super) fn unbalanced_writes(case: &Case<'_>) -> Option<Evidence> {
         ))
     })?;
     let sentence = text!(
-        "{} acknowledged adds that total {acknowledged}, but changed the numbers in the services \
-         by {changed}.",
+        "{} acknowledged adds that total {acknowledged}, but changed the numbers in built-in \
+         services by {changed}.",
         name(node)
     );
     let is_own_change = |access: &&Access<'_>| access.node() == node && access.is_change();
@@ -79,7 +79,7 @@ pub(super) fn cached_read(case: &Case<'_>) -> Option<Evidence> {
     let (run, ledger) = (case.run, case.ledger.as_ref()?);
     let sum = case.store().sum(None, ledger.end).filter(|sum| *sum == ledger.sum(None))?;
     let sentence = text!(
-        "{} replied from memory, without a request to a service. The services held the correct \
+        "{} replied from memory, without a request. The built-in services held the correct \
          sum, {sum}.",
         name(ledger.reader())
     );
@@ -326,7 +326,7 @@ pub(super) fn totals(case: &Case<'_>) -> Option<Evidence> {
             .push(text!("{} may also have taken effect.", count(ledger.uncertain, "other add")));
     }
     if let Some(stored) = case.store().sum(None, ledger.end) {
-        evidence.details.push(text!("The numbers in the services total {stored}."));
+        evidence.details.push(text!("The numbers in built-in services total {stored}."));
     }
     Some(evidence)
 }

@@ -160,7 +160,7 @@ pub(super) fn explain_unreachable(
             fate(&direct)
         ),
         [] if reach.sent.is_empty() => text!(
-            "{} had sent nothing to another node or a service since receiving it",
+            "{} had sent nothing to another node or a built-in service since receiving it",
             name(origin)
         ),
         [] if !reach.has_spread() => {

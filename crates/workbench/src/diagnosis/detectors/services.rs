@@ -315,7 +315,7 @@ pub(super) fn split_cas(case: &Case<'_>) -> Option<Evidence> {
             value(replaced)
         );
         let evidence = Evidence::cause(EvidenceKind::SplitCas, sentence)
-            .hint("a read followed by a write is not atomic. Send a `cas` to the service.");
+            .hint("a read followed by a write is not atomic. Forward the `cas` itself.");
         Some(evidence.steps(run.show(&[request, replaced.request, write.request])))
     })
 }

@@ -161,6 +161,39 @@ pub(super) fn blocked_by_drop(case: &Case<'_>) -> Option<Evidence> {
     Some(evidence.steps(run.show(&[failed, sent, dropped])))
 }
 
+/// A node falls silent for good, although it runs and all of its own requests have their replies.
+pub(super) fn deadlock(case: &Case<'_>) -> Option<Evidence> {
+    /// One unanswered request may be a handler that forgets to reply.
+    const MIN_UNANSWERED: usize = 2;
+    let (run, node) = (case.run, &failed_request(case)?.dest);
+    let own = || run.transfers.iter().filter(|sent| sent.src == *node);
+    let silent_from = own().next_back()?.sent;
+    let received = || run.client_requests().filter(|it| it.dest == *node && it.arrival().is_some());
+    let unanswered = Vec::from_iter(received().filter(|it| run.reply_to(it).is_none()));
+    let (first, later) =
+        (*unanswered.first()?, unanswered.iter().filter(|it| it.sent > silent_from));
+    let has_reply = |it: &Transfer| run.reply_to(it).is_some_and(|reply| reply.arrival().is_some());
+    let has_worked = received().any(|it| it.kind() == first.kind() && has_reply(it));
+    if later.count() < MIN_UNANSWERED
+        || !has_worked && !run.faults.iter().any(|fault| fault.is_stall)
+        || own().any(|sent| sent.is_request() && !has_reply(sent))
+        || run.faults.iter().any(|fault| !fault.is_stall)
+        || run.incidents_of(node, first.sequence()..u64::MAX).next().is_some()
+    {
+        return None;
+    }
+    let sentence = text!(
+        "After {}, {} sends nothing more, although it is running and awaits no reply.",
+        seconds(silent_from.time.max(first.sent.time)),
+        name(node)
+    );
+    let evidence = Evidence::cause(EvidenceKind::Deadlock, sentence).hint(
+        "its threads may all wait for each other: a deadlock. Look for a lock that is taken twice \
+         or never released, and for locks in different orders.",
+    );
+    Some(evidence.steps(run.show(&[first])))
+}
+
 /// What the nodes answered and sent each other after the last fault, or during an outage.
 pub(super) fn no_recovery(case: &Case<'_>) -> Option<Evidence> {
     let run = case.run;
@@ -193,16 +226,16 @@ pub(super) fn no_recovery(case: &Case<'_>) -> Option<Evidence> {
     let between: Vec<&Transfer> =
         later.iter().filter(|sent| sent.is_between_nodes() && sent.arrival().is_some()).collect();
     let traffic: Text = match between[..] {
-        [] => "No message from one node reached another".into(),
-        _ => text!("The nodes exchanged {}", message_counts(&between)),
+        _ if !run.transfers.iter().any(|sent| sent.is_between_nodes()) => Text::default(),
+        [] => " No message from one node reached another.".into(),
+        _ => text!(" The nodes exchanged {}.", message_counts(&between)),
     };
-    let sentence = text!(
-        "From {} to {}, {}. {}.",
-        seconds(later.first()?.sent.time),
-        seconds(later.last()?.sent.time),
-        and(outcomes.collect()),
-        traffic
-    );
+    let (from, to) = (later.first()?.sent.time, later.last()?.sent.time);
+    let period = match from == to {
+        true => text!("At {}", seconds(from)),
+        false => text!("From {} to {}", seconds(from), seconds(to)),
+    };
+    let sentence = text!("{}, {}.{}", period, and(outcomes.collect()), traffic);
     let steps = typical_exchange(run, &between).unwrap_or_else(|| run.show(&[failed]));
     Some(Evidence::cause(EvidenceKind::NoRecovery, sentence).steps(steps))
 }

@@ -1,7 +1,8 @@
 //! What a node received while one of its threads was stalled.
 
-use glomers_check::text;
+use glomers_check::{FindingKind, text};
 
+use crate::diagnosis::case::Case;
 use crate::diagnosis::evidence::{Evidence, EvidenceKind};
 use crate::diagnosis::recording::{Fault, Recording, Transfer};
 use crate::diagnosis::wording::{self, name};
@@ -13,8 +14,29 @@ use crate::trace::HostEvent;
 const MAX_STALLS: usize = 2;
 const MAX_OVERTAKERS: usize = 3;
 
-/// The facts about the stalls of a run. They lead its report only if they are few.
-pub(in crate::diagnosis) fn describe(run: &Recording) -> Option<Evidence> {
+/// Adds the facts about the stalls of a run. They lead its report only if they are few.
+pub(in crate::diagnosis) fn add_to(evidence: &mut Vec<Evidence>, case: &Case<'_>) {
+    let Some(mut stalls) = describe(case.run) else { return };
+    let is_deadlock = |found: &mut Evidence| found.kind == EvidenceKind::Deadlock;
+    let deadlock = evidence.extract_if(.., is_deadlock).next();
+    // The other hints assume that each handler runs without interruption.
+    evidence.iter_mut().for_each(|found| found.hint = None);
+    if !stalls.is_cause {
+        evidence.splice(..0, deadlock);
+        return evidence.push(stalls);
+    }
+    if let Some(Evidence { sentence, hint, .. }) = deadlock {
+        (stalls.sentence, stalls.hint) = (text!("{} {}", stalls.sentence, sentence), hint);
+    }
+    let has_extra_zero =
+        case.question.is_one_of(&[FindingKind::Duplicated, FindingKind::Unexpected])
+            && case.values.first().is_some_and(|it| it.value == "0");
+    let hint = "the extra 0 may be a slot of a list that an append has added, but not yet filled. \
+        Reads need the lock too.";
+    evidence.insert(0, if has_extra_zero { stalls.hint(hint) } else { stalls });
+}
+
+fn describe(run: &Recording) -> Option<Evidence> {
     // A stall that ends in a kill only marks where the kill landed.
     let is_race = |fault: &&Fault| {
         let mut kills = run.incidents.iter().filter(|it| it.event == HostEvent::Killed);

@@ -92,6 +92,7 @@ Faults
   stall n1 at 0x4a3f:9f3a01c2 the same at an instruction of one build, as a run
                               has recorded it. `store 1` moves on to just after
                               the first store of the function that it calls.
+                              `worker` spares the thread that reads stdin.
   stall syncs on n1           no fsync returns until the fault ends
   fail syncs on n1            each fsync fails with EIO
   fail write 2 on n1          the second write to the node's files during the
@@ -320,8 +321,9 @@ impl fmt::Display for Fault {
             Self::Deploy(nodes) => write!(formatter, "deploy {}", list(nodes)),
             Self::Kill(nodes) => write!(formatter, "kill {}", list(nodes)),
             Self::Pause(nodes) => write!(formatter, "pause {}", list(nodes)),
-            Self::Stall { node, site: Site { point, hit, stores } } => {
-                write!(formatter, "stall {node} at {point}")?;
+            Self::Stall { node, site: Site { point, hit, stores, is_of_worker } } => {
+                let worker = if *is_of_worker { " worker" } else { "" };
+                write!(formatter, "stall {node} at {point}{worker}")?;
                 if *hit > 1 {
                     write!(formatter, " hit {hit}")?;
                 }

@@ -35,7 +35,12 @@ const OTHER_DELAYS: u64 = 3;
 /// The number of seeds for changes that only move events, so that each message keeps its delay.
 const SAME_DELAYS: u64 = 1;
 
+/// This many passes precede the search for an earlier failure.
+pub(super) const FIRST_PASSES: usize = 3;
+
 pub(super) const PASSES: &[Pass] = &[
+    Pass { name: "last stalls", seeds: SAME_DELAYS, next: last_stalls },
+    Pass { name: "halves", seeds: SAME_DELAYS, next: halves },
     Pass { name: "finding", seeds: OTHER_DELAYS, next: finding },
     Pass { name: "bystanders", seeds: SAME_DELAYS, next: bystanders },
     Pass { name: "beginning", seeds: SAME_DELAYS, next: beginning },
@@ -104,6 +109,27 @@ impl Position {
         (self.chunk, self.end) = (Some(chunk), Some(start));
         (start < end).then_some(start..end)
     }
+}
+
+/// Keeps only the last stalls, because a run ends at its first violation.
+fn last_stalls(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
+    const KEPT: usize = 4;
+    let (run, step) = (&smallest.scenario, position.next_step());
+    let count = run.faults.len();
+    let kept = (count > 2 * KEPT && step < 2).then(|| count - KEPT..count)?;
+    run.with_stalls(kept, step == 0)
+}
+
+/// Keeps half of the stalls. A race needs one among hundreds. As long as the operations of the
+/// other half can go too, each step halves the cost of the next.
+fn halves(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
+    let (run, count) = (&smallest.scenario, smallest.scenario.faults.len());
+    if position.was_kept {
+        position.step = if position.step > 2 { 2 } else { 0 };
+    }
+    let step = position.next_step();
+    let kept = if step.is_multiple_of(2) { count / 2..count } else { 0..count / 2 };
+    (count > 1 && step < 4).then(|| run.with_stalls(kept, step < 2))?
 }
 
 /// Keeps only the operations that the finding names, or else those on the same keys.

@@ -169,6 +169,22 @@ impl Scenario {
         (moved.faults.len() < self.faults.len()).then_some(moved)
     }
 
+    /// Keeps the first or the last faults, and if it `trims`, only the operations of their period.
+    /// `None` unless all faults are stalls.
+    pub(super) fn with_stalls(&self, kept: Range<usize>, trims: bool) -> Option<Self> {
+        /// A stalled thread may serve an earlier request, and a later one may reveal the damage.
+        const MARGIN: Duration = Duration::from_millis(50);
+        let count = Some(self.faults.len()).filter(|count| *count == self.stalls().count())?;
+        let fewer = self.without_faults(kept.end..count).without_faults(0..kept.start);
+        let start = fewer.stalls().map(|stall| stall.start).min()?;
+        let end = fewer.stalls().map(|stall| stall.end).max()?;
+        Some(match (trims, kept.start) {
+            (false, _) => fewer,
+            (true, 0) => fewer.until(end + MARGIN + self.plan.liveness),
+            (true, _) => fewer.since(start.saturating_sub(MARGIN)),
+        })
+    }
+
     /// The periods of the stalls.
     pub(super) fn stalls(&self) -> impl Iterator<Item = Range<Duration>> {
         self.faults.iter().filter_map(stall_period)

@@ -18,6 +18,8 @@ pub struct TriedRun {
     /// anomaly.
     pub(super) broken_levels: Option<Value>,
     pub(super) suspects: Suspects,
+    /// What it has cost, with its control runs.
+    pub(super) work: u64,
     pub(super) sentence: String,
     pub(super) history: Vec<Operation>,
     /// The injected faults, if they are known.
@@ -35,6 +37,7 @@ impl TriedRun {
             suspects: suspects.unwrap_or_default(),
             is_inconclusive: conclusion.is_inconclusive(),
             broken_levels: workload.and_then(|results| results.get("not")).cloned(),
+            work: conclusion.facts.account.work,
             sentence: conclusion.sentence.clone(),
             history: if conclusion.failure.is_some() { history.to_vec() } else { Vec::new() },
             faults: Some(conclusion.faults.clone()),

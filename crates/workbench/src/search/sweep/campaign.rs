@@ -35,6 +35,7 @@ pub struct Campaign {
 #[derive(Debug)]
 struct Member {
     strategy: &'static Strategy,
+    weight: usize,
     trials: Vec<Trial>,
     /// Its number of seeds in one period.
     turns: usize,
@@ -50,7 +51,7 @@ impl Campaign {
         let member = |strategy: &'static Strategy| {
             let trials = strategy.trials.zip(setup.survey().ok());
             let trials = trials.map(|(list, survey)| list(&setup, survey)).unwrap_or_default();
-            Member { strategy, trials, turns: 0 }
+            Member { strategy, weight: strategy.weight_in(&setup), trials, turns: 0 }
         };
         let applicable = STRATEGIES.iter().filter(|it| takes_part(it, &setup).is_ok());
         let mut members: Vec<Member> = applicable.map(member).collect();
@@ -91,6 +92,7 @@ impl Campaign {
             trial: planned,
             service,
             changes: Vec::new(),
+            max_work: setup.limits.max_work,
         })
     }
 
@@ -103,7 +105,7 @@ impl Campaign {
     fn draft(&self, seed: u64) -> (usize, Draft) {
         let length = self.period.len() as u64;
         let (member, turn) = self.period[(seed % length) as usize];
-        let Member { strategy, trials, turns } = &self.members[member];
+        let Member { strategy, trials, turns, .. } = &self.members[member];
         let number = seed / length * *turns as u64 + turn as u64;
         (member, (strategy.plan)(&Turn { setup: &self.setup, seed, number, trials }))
     }
@@ -179,10 +181,10 @@ fn deal(members: &mut [Member]) -> Vec<(usize, usize)> {
     /// A long plan gets a larger share, so that it does not take more rounds than this.
     const MAX_ROUNDS: usize = 3;
     const ROUND_LENGTH: usize = 1 << 16;
-    let is_long = members.iter().any(|it| it.trials.len() > it.strategy.weight);
+    let is_long = members.iter().any(|it| it.trials.len() > it.weight);
     let mut round = Vec::new();
-    for (index, Member { strategy, trials, .. }) in members.iter().enumerate() {
-        let weight = strategy.weight.max(trials.len().div_ceil(MAX_ROUNDS));
+    for (index, Member { weight, trials, .. }) in members.iter().enumerate() {
+        let weight = trials.len().div_ceil(MAX_ROUNDS).max(*weight);
         // A random seed costs as much as several of the likeliest faults.
         let delay = if is_long && trials.is_empty() { ROUND_LENGTH / 2 } else { 0 };
         round.extend(

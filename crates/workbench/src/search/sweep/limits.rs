@@ -53,6 +53,9 @@ pub struct Limits {
     pub fixes_recovery: bool,
     /// Whether the options are those of a challenge's official test.
     pub is_official: bool,
+    /// The [work](crate::internal::work) after which a seed without a sign of a failure is
+    /// abandoned.
+    pub max_work: Option<u64>,
     /// The names of the selected strategies. Empty for all.
     pub strategies: Vec<String>,
 }
@@ -71,6 +74,7 @@ impl Limits {
             fixes_storage: true,
             fixes_recovery: true,
             is_official: false,
+            max_work: None,
             strategies: Vec::new(),
         }
     }

@@ -3,8 +3,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use glomers_world::LatencyDistribution;
-
 use super::coverage::ServiceResult;
 use super::episodes::EpisodeCoverage;
 use super::probe::survey::{fails_beside_itself, may_clash};
@@ -18,7 +16,7 @@ use crate::plan::Plan;
 use crate::plan::cases::CaseResult;
 use crate::run::{CheckedPlan, PlanError};
 use crate::search::controls::{Choices, Settled};
-use crate::search::judge::{Change, Conditions, Ruling};
+use crate::search::judge::{Change, Ruling};
 use crate::search::points::role;
 use crate::search::trial::{Action, Trial};
 use crate::verdict::Conclusion;
@@ -36,6 +34,7 @@ pub struct Seed {
     pub(super) service: Option<ServiceResult>,
     /// The changes that the judge has ordered so far.
     pub(super) changes: Vec<Change>,
+    pub(super) max_work: Option<u64>,
 }
 
 impl Seed {
@@ -55,7 +54,11 @@ impl Seed {
         conclusion: fn(&T) -> &Conclusion,
     ) -> Result<(SeedResult, T), ExecuteError> {
         loop {
-            let run_plan = |plan: &CheckedPlan| run(&Self { plan: plan.clone(), ..self.clone() });
+            let run_plan = |plan: &CheckedPlan| {
+                // A control run decides whether a failure counts, so it has to finish.
+                let max_work = self.max_work.filter(|_| **plan == *self.plan);
+                run(&Self { plan: plan.clone(), max_work, ..self.clone() })
+            };
             let Settled { ruling, needs_power, rulings, run: (mut result, record), .. } =
                 self.choices().settle(&self.plan, run_plan, |(_, record)| conclusion(record))?;
             if self.has_clashed(ruling, conclusion(&record)) {
@@ -96,18 +99,13 @@ impl Seed {
         executor: &Executor<'_>,
     ) -> Result<(SeedResult, Conclusion), ExecuteError> {
         let (plan, behavior) = (&self.plan, Behavior::watch(job.world()));
-        let run = executor.run(job)?.conclusion;
-        let conditions = Conditions {
-            is_varied: !self.variation.is_empty(),
-            has_stragglers: self.setup.limits.swarm.latency
-                && plan.latency.distribution == LatencyDistribution::LongTail,
-        };
+        let run = executor.run(job.within(self.max_work))?.conclusion;
         let mut result = SeedResult {
             variation: self.variation.clone(),
             behaviour: behavior.take(),
             strategy: self.strategy.name.to_owned(),
             effects: effects(plan, &run),
-            ..SeedResult::of(plan.seed, &run, conditions)
+            ..SeedResult::of(plan.seed, &run, !self.variation.is_empty())
         };
         if let Some(service) = &self.service {
             self.add_coverage(&mut result, service.clone(), &run);

@@ -25,6 +25,8 @@ pub struct Strategy {
     pub name: &'static str,
     /// Its share of the seeds, relative to the other strategies that apply.
     pub weight: usize,
+    /// Whether it finds most of the bugs in such systems, by `bench/bugs` and `bench/mistakes`.
+    is_favored: fn(&Setup) -> bool,
     /// What its seeds do, for the manual.
     pub does: &'static str,
     /// Its condition, for the manual.
@@ -55,6 +57,12 @@ pub static STRATEGIES: &[Strategy] = &[
 pub(super) const OVERLAP: &str = "overlap";
 
 impl Strategy {
+    /// Its weight for this system.
+    pub(super) fn weight_in(&self, setup: &Setup) -> usize {
+        const FAVOR: usize = 3;
+        self.weight * if (self.is_favored)(setup) { FAVOR } else { 1 }
+    }
+
     /// Whether a seed with these effects has done what the strategy is for.
     pub(super) fn has_struck(&self, effects: &BTreeMap<String, u64>) -> bool {
         effects.keys().any(|name| match self.effects {

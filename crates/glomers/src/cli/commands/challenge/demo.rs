@@ -50,6 +50,7 @@ impl DemoArguments {
                 title: demonstration.node,
                 options: override_options(demonstration.options, &overrides),
                 search: Vec::new(),
+                jobs: None,
                 time_limit: Some(self.time_limit),
                 targets: &[],
                 figures: &["net.servers.msgs-per-op", "latency.p50", "latency.max"],

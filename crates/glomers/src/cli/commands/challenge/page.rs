@@ -109,7 +109,8 @@ pub(super) fn explanation(challenge: &Challenge, standing: &Standing) -> String 
     if let Some(sweep) = challenge.sweep() {
         parts.push(command_line("sweep", &sweep.all_options()));
     }
-    let kinds: Vec<&str> = challenge.search().iter().map(|sweep| sweep.kind.phrase()).collect();
+    let mut kinds = Vec::from_iter(challenge.search().iter().map(|sweep| sweep.kind.phrase()));
+    kinds.dedup();
     if !kinds.is_empty() {
         parts.push(markdown::plain(&format!(
             "A solution must also pass a search with {}.",

@@ -1,17 +1,22 @@
 //! The search that follows the runs of a challenge, and the file that records its result.
 
+use std::collections::BTreeMap;
 use std::fs;
+use std::num::NonZero;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 use glomers_check::Validity;
 use glomers_protocol::text::count;
+use glomers_workbench::executor::ExecuteError;
 use glomers_workbench::internal::{Campaign, Limits, ProbeError, Subject, probe};
 use glomers_workbench::run::CheckedPlan;
-use glomers_workbench::search::sweep::{Goals, Results, SeedResult, Verdict};
+use glomers_workbench::search::sweep::{SeedResult, Verdict};
+use glomers_workbench::verdict::Tally;
 use glomers_world::internal::has_virtual_time;
 use serde::{Deserialize, Serialize};
 
+use super::confirm::confirm;
 use crate::cli::ExitStatus;
 use crate::cli::args::limits;
 use crate::cli::commands::test;
@@ -20,6 +25,7 @@ use crate::cli::settings::Settings;
 use crate::cli::terminal::search::SearchProgress;
 use crate::cli::terminal::verdict::exit_status;
 use crate::course::challenges::{Sweep, SweepKind};
+use crate::execution::seeds::UnstoredRun;
 use crate::execution::{Report, Request, seeds};
 use crate::platform::atomic_file;
 use crate::text::shell;
@@ -79,46 +85,79 @@ pub(super) struct Stage {
     pub(super) plan: CheckedPlan,
     /// Its `argv` is the equivalent `glomers sweep` command.
     pub(super) settings: Settings,
+    pub(super) jobs: Option<NonZero<usize>>,
 }
+
+/// What became of a seed that has not failed, in the order of the summary.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Fate {
+    Passed,
+    Inconclusive,
+    NoStall,
+    NoVirtualTime,
+    OverBudget,
+}
+
+/// The fate of each seed of a stage, or the stored run that keeps the stage from passing.
+type Swept = Result<Vec<Fate>, Box<Report>>;
 
 /// Runs the stages until one does not pass. Without virtual time, each gets one seed at most.
 pub(super) fn run(stages: &[Stage], is_quiet: bool) -> Result<Searched, CliError> {
     let is_virtual = has_virtual_time();
-    let (mut passed, mut omitted) = (Vec::new(), Vec::new());
-    for stage @ Stage { sweep: Sweep { kind, seeds, .. }, .. } in stages {
-        let (all, campaign) = (seeds.end - seeds.start, stage.campaign(is_virtual)?);
-        let (tried, failed) = match (is_virtual, kind) {
-            (true, SweepKind::Stalls) if !campaign.subject().has_threads => {
-                continue;
-            }
-            (true, _) => stage.sweep(&campaign, is_quiet)?,
-            (false, _) if kind.needs_supervisor() => (0, None),
-            (false, _) => (1, stage.run_in_real_time(&campaign, is_quiet)?),
+    let untried = if is_virtual { Fate::OverBudget } else { Fate::NoVirtualTime };
+    let (mut counts, mut budget) = (BTreeMap::<_, BTreeMap<_, _>>::new(), 0);
+    for stage @ Stage { sweep: sweep @ Sweep { kind, seeds, .. }, .. } in stages {
+        // A stage also gets what earlier ones have left.
+        budget = sweep.budget.saturating_add(budget);
+        let campaign = stage.campaign(is_virtual, budget)?;
+        let swept = match (is_virtual, kind) {
+            (true, SweepKind::Stalls) if !campaign.subject().has_threads => continue,
+            (true, _) => stage.sweep(&campaign, &mut budget, is_quiet)?,
+            (false, _) if kind.needs_supervisor() => Ok(Vec::new()),
+            (false, _) => stage.run_in_real_time(&campaign, is_quiet)?,
         };
-        if let Some(report) = failed {
-            return Ok(Searched::Failed(*kind, Box::new(report)));
+        let mut fates = match swept {
+            Ok(fates) => fates,
+            Err(report) => return Ok(Searched::Failed(*kind, report)),
+        };
+        fates.resize(seeds.clone().count(), untried);
+        for fate in fates {
+            *counts.entry(fate).or_default().entry(*kind).or_default() += 1;
         }
-        let runs =
-            |runs| (runs > 0).then(|| format!("{} with {}", count(runs, "run"), kind.phrase()));
-        passed.extend(runs(tried));
-        omitted.extend(runs(all - tried));
     }
-    let reason = match is_virtual {
-        true => "Not tried, because no thread could be stalled: ",
-        false => "Not tried, because this system has no virtual time: ",
-    };
-    let parts = [("The node also passes ", passed), (reason, omitted)];
-    let parts = parts.iter().filter(|(_, runs)| !runs.is_empty());
-    let sentences: Vec<String> =
-        parts.map(|(lead, runs)| format!("{lead}{}.", runs.join(", and "))).collect();
-    Ok(Searched::Passed(sentences.join(" ")))
+    let sentences = counts.iter().map(|(fate, runs)| fate.sentence(runs));
+    Ok(Searched::Passed(Vec::from_iter(sentences).join(" ")))
+}
+
+impl Fate {
+    fn sentence(self, runs: &BTreeMap<SweepKind, u64>) -> String {
+        let lead = match self {
+            Self::Passed => "The node also passes",
+            Self::Inconclusive => "Inconclusive, because too few requests succeeded:",
+            Self::NoStall => "Not tried, because no thread could be stalled:",
+            Self::NoVirtualTime => "Not tried, because this system has no virtual time:",
+            Self::OverBudget => {
+                "Not tried, because the node's system calls and messages used up the search's \
+                 budget:"
+            }
+        };
+        let runs = runs
+            .iter()
+            .map(|(kind, runs)| format!("{} with {}", count(*runs, "run"), kind.phrase()));
+        let mut runs = Vec::from_iter(runs);
+        if let [_, .., last] = &mut runs[..] {
+            last.insert_str(0, "and ");
+        }
+        format!("{lead} {}.", runs.join(", "))
+    }
 }
 
 impl Stage {
     /// The seeds that `glomers sweep` runs with the same options.
-    fn campaign(&self, is_virtual: bool) -> Result<Campaign, CliError> {
+    fn campaign(&self, is_virtual: bool, max_work: u64) -> Result<Campaign, CliError> {
         let is_set = |name: &str| self.sweep.options.contains(&format!("--{name} "));
-        let limits = Limits { is_official: true, ..limits::of_options(&is_set) };
+        let limits =
+            Limits { is_official: true, max_work: Some(max_work), ..limits::of_options(&is_set) };
         let executor = self.settings.executor(None);
         let subject = match is_virtual.then(|| probe(&self.plan, &limits, &executor)) {
             Some(Ok(subject)) => subject,
@@ -128,57 +167,69 @@ impl Stage {
         Campaign::new(self.plan.clone().into_plan(), limits, subject).map_err(CliError::Arguments)
     }
 
-    /// Runs the first seed, and returns its run unless that is valid.
-    fn run_in_real_time(
-        &self,
-        campaign: &Campaign,
-        is_quiet: bool,
-    ) -> Result<Option<Report>, CliError> {
+    /// Runs the first seed.
+    fn run_in_real_time(&self, campaign: &Campaign, is_quiet: bool) -> Result<Swept, CliError> {
         let seed = campaign.seed(self.sweep.seeds.start)?;
         let request = Request { clock: test::clock(false), ..self.settings.request(seed.plan()) };
         let report = test::run_on_terminal(&request, is_quiet)?;
-        Ok(Some(report).filter(|report| exit_status(report) != ExitStatus::Valid))
+        Ok(match exit_status(&report) {
+            ExitStatus::Valid => Ok(vec![Fate::Passed]),
+            _ => Err(Box::new(report)),
+        })
     }
 
-    /// Sweeps until a seed is invalid. Returns how many seeds had the stage's condition, and if the
-    /// sweep does not pass, the stored run to blame.
+    /// Sweeps until a seed is invalid, or the budget is spent.
     fn sweep(
         &self,
         campaign: &Campaign,
+        budget: &mut u64,
         is_quiet: bool,
-    ) -> Result<(u64, Option<Report>), CliError> {
+    ) -> Result<Swept, CliError> {
         let Self { sweep: Sweep { kind, seeds, .. }, settings, .. } = self;
         let mut progress =
             SearchProgress::new(kind.phrase(), "seed", Some(seeds.end - seeds.start), is_quiet);
-        let (mut results, mut done, mut reason) = (Results::default(), 0, None);
-        let see = |mut result: SeedResult, run| {
-            done += 1;
-            progress.show(done);
-            let is_invalid = result.validity == Verdict::Invalid;
-            if is_invalid || reason.is_none() {
-                reason = run;
+        let (mut fates, mut tally, mut reason) = (Vec::new(), Tally::default(), None);
+        let see = |result: SeedResult, run: Option<UnstoredRun>| {
+            let work = run.as_ref().map_or(0, UnstoredRun::work);
+            *budget = budget.saturating_sub(work);
+            match result.validity {
+                Verdict::Valid => {
+                    tally.valid += 1;
+                    fates.push(if result.stalls == Some(0) { Fate::NoStall } else { Fate::Passed });
+                }
+                Verdict::Invalid => {
+                    (tally.invalid, reason) = (1, run);
+                    return ControlFlow::Break(());
+                }
+                // No task demands that requests succeed while replies are late.
+                _ if result.tested_too_little && *kind == SweepKind::LateReplies => {
+                    fates.push(Fate::Inconclusive);
+                }
+                _ => {
+                    tally.inconclusive += u64::from(result.tested_too_little);
+                    tally.unknown += u64::from(!result.tested_too_little);
+                    fates.push(Fate::Inconclusive);
+                    reason = reason.take().or(run);
+                }
             }
-            // A solution need not reach its own goals so soon.
-            result.goals = Goals::default();
-            results.add(&mut result);
-            if is_invalid { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            progress.show(result.seed + 1 - seeds.start);
+            // The next seed would cost about as much.
+            if *budget < work { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         };
-        let executor = settings.executor(None);
-        let is_wanted = |it: &SeedResult| it.validity != Verdict::Valid;
-        seeds::sweep(&executor, &settings.program, campaign, seeds.clone(), is_wanted, see)?;
-        drop(progress);
-        let report = results.report();
-        let tried = report.results().iter().filter(|run| run.stalls != Some(0)).count() as u64;
-        if report.tally().validity() == Validity::Valid {
-            return Ok((tried, None));
+        let executor = settings.executor(self.jobs);
+        match seeds::sweep(&executor, &settings.program, campaign, seeds.clone(), |_| true, see) {
+            Err(ExecuteError::OverBudget) => *budget = 0,
+            ended => ended?,
         }
-        let stored = reason.map(|run| settings.store_seed(run)).transpose()?;
-        let problem =
-            || CliError::Arguments(format!("the sweep did not pass. {}", report.summary()));
-        stored
-            .filter(|run| run.conclusion.validity != Validity::Valid)
-            .map(|run| (tried, Some(run)))
-            .ok_or_else(problem)
+        drop(progress);
+        let Some(run) = reason.filter(|_| tally.validity() != Validity::Valid) else {
+            return Ok(Ok(fates));
+        };
+        let stored = settings.store_seed(run)?;
+        if stored.conclusion.validity == Validity::Valid {
+            return Err(CliError::Arguments(format!("the sweep did not pass: {tally}.")));
+        }
+        Ok(Err(Box::new(confirm(stored, settings, &executor)?)))
     }
 }
 

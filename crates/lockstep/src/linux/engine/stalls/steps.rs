@@ -5,6 +5,7 @@ use crate::linux::engine::probe::Probe;
 use crate::linux::kernel::arch::{
     Access, Control, Outline, Registers, is_supervisors, unlocked_update,
 };
+use crate::linux::kernel::code::Origin;
 use crate::linux::kernel::memory::Memory;
 use crate::linux::kernel::{Id, Result, Tid, optional};
 use crate::linux::state::stalls::arms::Arms;
@@ -80,19 +81,33 @@ impl Stepper<'_> {
             (survey.steps_left, survey.credit) = (survey.steps_left - 1, survey.credit - 1);
             if self.space.code.is_generated(next.range.start) {
                 (native_steps, survey.has_found_code) = (0, true);
-                if let Some(access) = next.access.filter(|it| *it > Access::Load) {
-                    let point = Point::Generated(next.range.start);
-                    let site = Site { hit: self.arms.count(&point), ..point.into() };
-                    self.sampler.observe_generated(site, access);
-                }
+                self.observe(&next);
             } else if native_steps == MAX_NATIVE_STEPS {
                 survey.steps_left = 0;
                 survey.native_threads.extend((!survey.has_found_code).then_some(thread));
             } else {
                 native_steps += 1;
+                // An interpreter calls its runtime for a compare-and-set.
+                if survey.has_found_code && next.access == Some(Access::Atomic) {
+                    let resolved = self.space.code.resolve(next.range.start);
+                    let function = resolved.and_then(|(binary, at)| binary.function_at(at));
+                    if function.is_some_and(|it| it.origin != Origin::System) {
+                        self.observe(&next);
+                    }
+                }
             }
         }
         Ok(())
+    }
+
+    /// Makes an executed instruction a site, if it writes.
+    fn observe(&mut self, executed: &Outline) {
+        if let Some(access) = executed.access.filter(|it| *it > Access::Load)
+            && let Some(point) = self.space.point_at(executed.range.start)
+        {
+            let (hit, is_of_worker) = (self.arms.count(&point), !self.arms.is_readers_turn);
+            self.sampler.observe_generated(Site { hit, is_of_worker, ..point.into() }, access);
+        }
     }
 
     /// The next instruction, if it can be executed as a single step.

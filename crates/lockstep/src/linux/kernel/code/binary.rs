@@ -128,6 +128,12 @@ impl Binary {
         earlier.last().filter(|function| function.range.contains(&address))
     }
 
+    /// Whether this is a function of Go's runtime that changes a map.
+    pub(crate) fn writes_go_map(&self, address: u64) -> bool {
+        let name = self.go_table().and_then(|table| table.name_at(address)).unwrap_or_default();
+        name.starts_with("runtime.mapassign") || name.starts_with("runtime.mapdelete")
+    }
+
     /// The name of the function at an address, or else the address.
     pub(super) fn describe(&self, address: u64) -> String {
         self.symbol_at(address).map_or_else(|| format!("{}+{address:#x}", self.name), demangle)

@@ -14,6 +14,8 @@ pub(crate) struct Arms {
     last_id: StallId,
     /// How often the running thread has reached each point in this turn.
     hits: BTreeMap<Point, u32>,
+    /// Whether the running thread is the one that reads stdin.
+    pub(crate) is_readers_turn: bool,
 }
 
 #[derive(Debug)]
@@ -32,6 +34,12 @@ pub(crate) struct Sample {
     pub(crate) since_ns: u64,
     /// The number of earlier stalls.
     pub(crate) stalls: u64,
+}
+
+impl Arm {
+    fn stops(&self, is_reader: bool) -> bool {
+        !(is_reader && self.site.is_of_worker)
+    }
 }
 
 impl Arms {
@@ -68,6 +76,11 @@ impl Arms {
         self.arms.iter().any(|arm| arm.site.point == *point)
     }
 
+    /// Whether the running thread can stall at a point.
+    pub(crate) fn awaits(&self, point: &Point) -> bool {
+        self.arms.iter().any(|arm| arm.site.point == *point && arm.stops(self.is_readers_turn))
+    }
+
     /// The armed addresses in generated code, oldest first.
     pub(crate) fn generated(&self) -> impl Iterator<Item = u64> {
         self.arms.iter().filter_map(|arm| match arm.site.point {
@@ -76,11 +89,13 @@ impl Arms {
         })
     }
 
-    pub(crate) fn begin_turn(&mut self) {
+    pub(crate) fn begin_turn(&mut self, is_reader: bool) {
+        let was_reader = std::mem::replace(&mut self.is_readers_turn, is_reader);
         if !self.hits.is_empty() {
             let hits = std::mem::take(&mut self.hits);
             self.arms.retain_mut(|arm| {
-                arm.misses += u32::from(arm.sample.is_some() && hits.contains_key(&arm.site.point));
+                let is_missed = arm.stops(was_reader) && hits.contains_key(&arm.site.point);
+                arm.misses += u32::from(arm.sample.is_some() && is_missed);
                 arm.misses < MAX_MISSES
             });
         }
@@ -93,8 +108,9 @@ impl Arms {
 
     /// Takes the arm that waits for this hit.
     pub(crate) fn take(&mut self, point: &Point, hit: u32) -> Option<Arm> {
-        let index =
-            self.arms.iter().position(|it| it.site.hit == hit && it.site.point == *point)?;
+        let index = self.arms.iter().position(|it| {
+            it.site.hit == hit && it.site.point == *point && it.stops(self.is_readers_turn)
+        })?;
         Some(self.arms.remove(index))
     }
 }

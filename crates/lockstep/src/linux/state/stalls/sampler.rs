@@ -33,12 +33,14 @@ const SITES_PER_FIRST_USE: usize = 24;
 /// A JIT compiler replaces code, so only this many of its latest sites are sampled.
 const LATEST_GENERATED: usize = 64;
 /// The number of instructions that surveys may execute per sample. Each takes about 30 µs.
-const SURVEY_STEPS_PER_SAMPLE: i64 = 60;
+const SURVEY_STEPS_PER_SAMPLE: i64 = 90;
 
 /// A kind of site.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Pool {
     Own,
+    /// Go crashes if another thread uses a map during one of these. They are few among all sites.
+    MapWrites,
     Library,
     Effects,
     Logs,
@@ -87,6 +89,7 @@ impl Pool {
         match (search, self) {
             (Search::Races, Pool::Own | Pool::GeneratedAtomics) => 12,
             (Search::Races, Pool::Library | Pool::GeneratedStores) => 4,
+            (Search::Races, Pool::MapWrites) => 3,
             (Search::Races, Pool::Logs) | (_, Pool::Effects) => 1,
             _ => 0,
         }
@@ -131,11 +134,16 @@ impl Sampler {
         point: &Point,
         outline: &Outline,
         origin: Origin,
+        writes_map: bool,
     ) -> bool {
         if !self.instructions.insert(point.clone()) {
             return false;
         }
         let is_own = origin == Origin::Own;
+        if is_own && writes_map {
+            let site = Site { stores: 1, ..point.clone().into() };
+            self.pools.entry(Pool::MapWrites).or_default().push(site);
+        }
         let stores: &[u32] = match (outline.control, outline.access) {
             // Functions such as those of Go's maps are unsafe between their first stores.
             (Control::Call, _) if is_own => &[0, 1],

@@ -354,16 +354,18 @@ impl<'a> Reader<'a> {
         Ok(NthMessage { src, dest: self.node()?, position })
     }
 
-    /// `at write(state) hit 2`, or `at 0x4a3f:9f3a01c2 store 1`.
+    /// `at write(state) hit 2`, or `at 0x4a3f:9f3a01c2 worker store 1`.
     fn site(&mut self) -> Result<Site, ScriptError> {
         self.expect("at")?;
         let word = self.take();
         let point: Point = word.text.parse().map_err(|()| {
             word.expected("a call such as write(FILE) or rename(), or a recorded instruction")
         })?;
+        let is_of_worker = self.accept("worker");
         let hit = if self.accept("hit") { self.ordinal()? } else { 1 };
         let has_stores = !matches!(point, Point::Call(_)) && self.accept("store");
-        Ok(Site { point, hit, stores: if has_stores { self.ordinal()? } else { 0 } })
+        let stores = if has_stores { self.ordinal()? } else { 0 };
+        Ok(Site { point, hit, stores, is_of_worker })
     }
 
     fn ordinal<T: TryFrom<u64>>(&mut self) -> Result<T, ScriptError> {

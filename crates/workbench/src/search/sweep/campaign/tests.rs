@@ -152,13 +152,13 @@ fn every_plan_respects_the_options() {
 fn each_strategy_gets_one_of_the_first_seeds_and_its_share_of_the_rest() {
     for case in 0..150 {
         let Campaign { members, period, .. } = any_campaign(case);
-        let is_long = members.iter().any(|it| it.trials.len() > it.strategy.weight);
+        let is_long = members.iter().any(|it| it.trials.len() > it.weight);
         let first = (0..members.len()).filter(|&it| !is_long || !members[it].trials.is_empty());
         assert!(first.zip(&period).all(|(member, turn)| member == turn.0), "case {case}");
-        let rounds = members.iter().map(|it| it.trials.len().div_ceil(it.strategy.weight));
+        let rounds = members.iter().map(|it| it.trials.len().div_ceil(it.weight));
         let rounds = rounds.fold(1, usize::max);
-        for (index, Member { strategy, trials, .. }) in members.iter().enumerate() {
-            let share = if trials.is_empty() { rounds * strategy.weight } else { trials.len() };
+        for (index, Member { strategy, weight, trials, .. }) in members.iter().enumerate() {
+            let share = if trials.is_empty() { rounds * weight } else { trials.len() };
             let turns = period.iter().filter(|it| it.0 == index).map(|it| it.1);
             assert!(turns.eq(0..share), "{} in case {case}", strategy.name);
         }

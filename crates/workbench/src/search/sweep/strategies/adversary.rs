@@ -7,12 +7,14 @@
 use super::Strategy;
 use crate::run::nemeses::adversary::{FAULTS, TACTICS};
 use crate::run::nemeses::{self, ADVERSARY, KILL};
+use crate::search::sweep::promise::is_consensus;
 use crate::search::sweep::setup::{Reason, Setup, require};
 use crate::search::sweep::turn::{Draft, Turn};
 
 pub(super) const STRATEGY: Strategy = Strategy {
     name: "adversary",
     weight: 8,
+    is_favored: |setup| is_consensus(&setup.base) && !setup.base.host_kind().has_servers(),
     does: "attacks whichever node leads, with one tactic after another",
     needs: "a workload on several nodes, and a named or promised fault that can be aimed",
     effects: &[],

@@ -12,6 +12,7 @@ use crate::search::trial::{Action, Outage, Trial};
 pub(super) const STRATEGY: Strategy = Strategy {
     name: "commands",
     weight: 8,
+    is_favored: |_| false,
     does: "runs operator commands, and aims kills, pauses and partitions into them",
     needs: "a cluster file with `operator.NAME`",
     effects: &[OPERATOR],

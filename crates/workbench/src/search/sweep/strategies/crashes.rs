@@ -12,6 +12,7 @@ use crate::search::sweep::turn::{Draft, POWER_FAILURE, Turn, describe_faults};
 pub(super) const STRATEGY: Strategy = Strategy {
     name: "crashes",
     weight: 2,
+    is_favored: |_| false,
     does: "kills nodes or cuts their power, while they change files or recover",
     needs: "a node that reads its files after a restart",
     effects: &[KILL, POWER_FAILURE],

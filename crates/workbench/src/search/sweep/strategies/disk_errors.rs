@@ -9,6 +9,7 @@ use crate::search::sweep::turn::{Draft, Turn};
 pub(super) const STRATEGY: Strategy = Strategy {
     name: "disk-errors",
     weight: 2,
+    is_favored: |_| false,
     does: "fails single writes or syncs of a node, and then restarts it",
     needs: "a node that reads its files after a restart",
     effects: &DISK_ERRORS,

@@ -15,6 +15,7 @@ use crate::search::trial::{self, Action, Outage, Trial};
 pub(super) const STRATEGY: Strategy = Strategy {
     name: "outages",
     weight: 10,
+    is_favored: |_| false,
     does: "keeps each role down, paused or isolated for up to 600 s",
     needs: "a cluster file with a `[test]`",
     effects: &[],

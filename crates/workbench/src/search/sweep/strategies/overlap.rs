@@ -8,6 +8,7 @@ use crate::search::trial::{Action, Trial};
 pub(super) const STRATEGY: Strategy = Strategy {
     name: "overlap",
     weight: 3,
+    is_favored: |_| false,
     does: "runs two to four executions of the test at once",
     needs: "a `[test]` that may run concurrently with itself",
     effects: &[OVERLAP],

@@ -7,6 +7,7 @@ use crate::search::sweep::turn::{Draft, Turn};
 pub(super) const STRATEGY: Strategy = Strategy {
     name: "random",
     weight: 3,
+    is_favored: |_| false,
     does: "injects some of the named or promised faults at random times",
     needs: "nothing; without such faults, it varies only the load",
     effects: &[],

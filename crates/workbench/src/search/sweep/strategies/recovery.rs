@@ -13,6 +13,7 @@ use crate::text::count;
 pub(super) const STRATEGY: Strategy = Strategy {
     name: promise::RECOVERY,
     weight: 6,
+    is_favored: |setup| setup.base.host_kind().has_servers(),
     does: "adds a second fault at each step of a node's return, an election or a command",
     needs: "a consensus workload on several nodes, or a `[client]` and a role with several hosts",
     effects: &[],

@@ -15,6 +15,7 @@ use crate::search::sweep::turn::{Draft, Turn};
 pub(super) const STRATEGY: Strategy = Strategy {
     name: "stalls",
     weight: 3,
+    is_favored: |_| false,
     does: "stalls one thread between two instructions, while the others go on",
     needs: "a node whose threads or processes take turns",
     effects: &[STALL],

@@ -20,7 +20,7 @@ const CATCH_UP_PROBABILITY: f64 = 1.0 / 3.0;
 /// How often one client crashes, on average.
 const CRASH_INTERVAL: Duration = Duration::from_secs(30);
 
-/// Sends and polls in equal shares, with assignments and crashes between them.
+/// Sends and polls, with assignments and crashes between them.
 pub(super) struct Traffic {
     accesses: Transactions,
     /// The largest number of sends and polls in one operation.
@@ -42,8 +42,16 @@ impl Traffic {
         max_length: u64,
         progress: Rc<RefCell<Progress>>,
     ) -> Self {
+        let mut accesses = Transactions::new("append", &plan.settings);
+        if plan.load.is_contended
+            && plan.has_fault("stall")
+            && plan.revision >= 6
+            && plan.seed % 2 == 1
+        {
+            accesses = accesses.with_short_lived_keys(&plan.settings);
+        }
         Self {
-            accesses: Transactions::new("append", &plan.settings),
+            accesses,
             max_length,
             postponed: None,
             sub_via: if has_group { SUBSCRIBE.name } else { ASSIGN },

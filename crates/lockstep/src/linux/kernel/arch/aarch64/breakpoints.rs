@@ -37,6 +37,7 @@ pub(crate) fn outlines(code: &[u8], address: u64) -> impl Iterator<Item = Outlin
         Outline {
             range: address..address + 4,
             control,
+            callee: code.matches(0xfc00_0000, 0x9400_0000).then(|| target(0, 26)),
             access: access(code).filter(|_| control == Control::Next && !is_literal),
             data: (is_literal || is_adr).then(|| target(5, 19)),
         }

@@ -44,6 +44,7 @@ pub(crate) fn outlines(code: &[u8], address: u64) -> impl Iterator<Item = Outlin
         Outline {
             range: instruction.ip()..instruction.next_ip(),
             control: control(&instruction),
+            callee: instruction.is_call_near().then(|| instruction.near_branch_target()),
             access: shared.filter_map(|operand| access(&instruction, operand)).max(),
             data: is_relative.then(|| instruction.ip_rel_memory_address()),
         }

@@ -1,0 +1,54 @@
+//! Replays a failure of the search, and shrinks it until its report shows the fault that matters.
+
+use glomers_protocol::text::count;
+use glomers_workbench::executor::{Executor, Job};
+use glomers_workbench::internal::shrink_briefly;
+use glomers_workbench::search::shrink::{Shrinker, TriedRun};
+
+use crate::cli::commands::recorded::{of_directory, read_run_file};
+use crate::cli::commands::shrink;
+use crate::cli::error::CliError;
+use crate::cli::settings::Settings;
+use crate::cli::terminal::bar::Bar;
+use crate::execution::Report;
+
+/// Starting a node can cost more than its counted work shows.
+const MAX_RUNS: u64 = 40;
+const MAX_WORK: u64 = 150_000;
+
+/// The stored run to report in place of `found`.
+pub(super) fn confirm(
+    mut found: Report,
+    settings: &Settings,
+    executor: &Executor<'_>,
+) -> Result<Report, CliError> {
+    // In the playground, each run would take seconds.
+    let failure = found.conclusion.failure.clone().filter(|_| glomers_world::HAS_SUPERVISOR);
+    let Some(failure) = failure else { return Ok(found) };
+    let bar = Bar::new("shrink", None, "");
+    let replay = of_directory(&found.directory, &read_run_file(&found.directory)?)?;
+    let first = executor.run(Job::new(replay.checked()).with_history())?;
+    let first = TriedRun::new(replay.plan(), first.conclusion, &first.history);
+    let Ok(shrinker) = Shrinker::new(first, &replay, &failure, MAX_RUNS) else {
+        found.conclusion.add_explanation(
+            "A replay did not fail in the same way, so this run is not shrunk. The node may depend \
+             on something that virtual time does not control.",
+        );
+        return Ok(found);
+    };
+    let mut shrunk = shrink_briefly(shrinker, MAX_WORK, executor, &mut |progress| {
+        bar.show(0, format!("{} left after {}", progress.size, count(progress.runs, "run")));
+    })?;
+    if shrunk.after == shrunk.before {
+        return Ok(found);
+    }
+    shrunk.replay = shrunk.replay.with_architecture(settings.program.architecture(replay.plan()));
+    let small = settings.record(shrunk.replay.checked())?;
+    executor.check()?;
+    if small.conclusion.failure.is_none() {
+        return Ok(found);
+    }
+    let choices = shrink::choices(&shrunk, &small.conclusion.sentence);
+    shrink::mark_as_shrunk(&small.directory, &choices, Some(&found.directory))?;
+    Ok(small)
+}
