@@ -175,7 +175,8 @@ pub struct Shrinker {
     expected: TriedRun,
     runs: u64,
     max_runs: u64,
-    work_left: u64,
+    work: u64,
+    max_work: u64,
     tried: Tried,
     is_stopped: bool,
 }
@@ -209,7 +210,8 @@ impl Shrinker {
             replay: replay.clone(),
             runs: 1,
             max_runs,
-            work_left: u64::MAX,
+            work: 0,
+            max_work: u64::MAX,
             tried: Tried::default(),
             is_stopped: false,
         })
@@ -276,7 +278,7 @@ impl Shrinker {
         run_plans: &mut RunPlans<'_>,
     ) -> Result<(), ExecuteError> {
         let mut position = Position::default();
-        while !self.is_stopped {
+        while !self.is_stopped && self.work < self.max_work {
             let mut trials = Trials::new(pass, &self.smallest, &self.tried, position);
             let (runs_before, size) = (self.runs, self.smallest.scenario.size());
             let runs_left =
@@ -285,16 +287,20 @@ impl Shrinker {
             progress(Progress { size, runs: self.runs });
             let ended = run_plans(&mut trials.by_ref().take(runs_left), &mut |run| {
                 self.runs += 1;
-                self.work_left = self.work_left.saturating_sub(run.work);
+                self.work += run.work;
                 if run.fails_like(&self.expected) {
                     found = Some(run);
                     return ControlFlow::Break(());
                 }
                 progress(Progress { size, runs: self.runs });
-                if self.work_left == 0 { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+                if self.work >= self.max_work {
+                    ControlFlow::Break(())
+                } else {
+                    ControlFlow::Continue(())
+                }
             });
             self.is_stopped = match ended {
-                Ok(()) => self.work_left == 0 || found.is_none() && trials.next().is_some(),
+                Ok(()) => found.is_none() && trials.next().is_some(),
                 Err(ExecuteError::Canceled) => true,
                 Err(error) => return Err(error),
             };

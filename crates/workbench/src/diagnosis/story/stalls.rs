@@ -1,5 +1,7 @@
 //! What a node received while one of its threads was stalled.
 
+use std::time::Duration;
+
 use glomers_check::{FindingKind, text};
 
 use crate::diagnosis::case::Case;
@@ -12,11 +14,14 @@ use crate::trace::HostEvent;
 
 /// With more stalls than a shrunk run has, it is not known which of them matters.
 const MAX_STALLS: usize = 2;
+/// A shrunk run may need some more to keep its timing. One of them stands out if the failure shows
+/// during it.
+const MAX_STALLS_FOR_TIMING: usize = 8;
 const MAX_OVERTAKERS: usize = 3;
 
 /// Adds the facts about the stalls of a run. They lead its report only if they are few.
 pub(in crate::diagnosis) fn add_to(evidence: &mut Vec<Evidence>, case: &Case<'_>) {
-    let Some(mut stalls) = describe(case.run) else { return };
+    let Some(mut stalls) = describe(case) else { return };
     let is_deadlock = |found: &mut Evidence| found.kind == EvidenceKind::Deadlock;
     let deadlock = evidence.extract_if(.., is_deadlock).next();
     // The other hints assume that each handler runs without interruption.
@@ -36,7 +41,8 @@ pub(in crate::diagnosis) fn add_to(evidence: &mut Vec<Evidence>, case: &Case<'_>
     evidence.insert(0, if has_extra_zero { stalls.hint(hint) } else { stalls });
 }
 
-fn describe(run: &Recording) -> Option<Evidence> {
+fn describe(case: &Case<'_>) -> Option<Evidence> {
+    let run = case.run;
     // A stall that ends in a kill only marks where the kill landed.
     let is_race = |fault: &&Fault| {
         let mut kills = run.incidents.iter().filter(|it| it.event == HostEvent::Killed);
@@ -46,10 +52,34 @@ fn describe(run: &Recording) -> Option<Evidence> {
     if stalls.len() <= MAX_STALLS {
         return stalls.iter().rev().find_map(|stall| overtakers(run, stall));
     }
+    let suspect = stalls.iter().rfind(|stall| shows_failure(case, stall));
+    if let Some(stall) = suspect.filter(|_| stalls.len() <= MAX_STALLS_FOR_TIMING)
+        && let Some(evidence) = overtakers(run, stall)
+    {
+        return Some(evidence);
+    }
     let times = count(stalls.len() as u64, "time");
     let sentence =
         text!("Threads stalled {times}. `glomers shrink` finds out whether that matters.");
     Some(Evidence::fact(EvidenceKind::Disruption, sentence))
+}
+
+/// Whether the stalled node crashes or receives the failure's last request during a stall.
+fn shows_failure(case: &Case<'_>, stall: &Fault) -> bool {
+    /// A runtime first stops its other threads, and prints their stacks.
+    const TIME_TO_EXIT: Duration = Duration::from_millis(10);
+    let Targets::Nodes(nodes) = &stall.targets else { return false };
+    match (case.error(), case.last_request()) {
+        (Some(error), _) => {
+            let is_recent = stall.ended.is_none_or(|end| error.at.time < end.time + TIME_TO_EXIT);
+            nodes.contains(&error.node) && stall.began < error.at && is_recent
+        }
+        (None, Some(request)) => {
+            nodes.contains(&request.dest)
+                && request.arrival().is_some_and(|at| stall.is_active_at(at))
+        }
+        (None, None) => false,
+    }
 }
 
 fn overtakers(run: &Recording, stall: &Fault) -> Option<Evidence> {

@@ -1,4 +1,4 @@
-//! A shrink of a few seconds, which makes the report of a failure readable.
+//! The first steps of a shrink, which make the report of a failure readable.
 
 use glomers_check::{FindingKind, Operation};
 
@@ -7,26 +7,28 @@ use super::{PassCounts, Progress, Shrinker, Shrunk, TriedRun, try_plan};
 use crate::executor::{ExecuteError, Executor};
 use crate::search::controls::Choices;
 
-/// These passes leave the nodes and the options as they are. The fault matters most.
-const ORDER: [&str; 9] = [
-    "last stalls",
-    "halves",
-    "finding",
-    "bystanders",
-    "random delays",
-    "end",
-    "faults",
-    "operations",
-    "faults",
+/// The passes, which leave the nodes and the options as they are. Each may go on until all runs
+/// have done this much work. The one stall has the line of a race, so it is worth the most.
+const ORDER: [(&str, u64); 9] = [
+    ("last stalls", FOR_THE_STALL),
+    ("halves", FOR_THE_STALL),
+    ("finding", FOR_THE_REST),
+    ("bystanders", FOR_THE_REST),
+    ("random delays", FOR_THE_REST),
+    ("end", FOR_THE_REST),
+    ("faults", FOR_THE_REST),
+    ("operations", FOR_THE_REST),
+    ("faults", FOR_THE_REST),
 ];
+const FOR_THE_STALL: u64 = 450_000;
+const FOR_THE_REST: u64 = 90_000;
 
-/// Removes faults and operations, until the runs have done `max_work`.
+/// Removes faults and operations, within a budget of work.
 ///
 /// # Errors
 /// If the executor is canceled, or a node or a thread can't be started.
 pub fn shrink_briefly(
     mut shrinker: Shrinker,
-    max_work: u64,
     executor: &Executor<'_>,
     progress: &mut dyn FnMut(Progress),
 ) -> Result<Shrunk, ExecuteError> {
@@ -42,8 +44,9 @@ pub fn shrink_briefly(
         Ok(run)
     };
     let (before, mut passes) = (shrinker.smallest.scenario.size(), Vec::new());
-    (shrinker.work_left, shrinker.smallest.needs_luck) = (max_work, Some(false));
-    for name in ORDER {
+    shrinker.smallest.needs_luck = Some(false);
+    for (name, max_work) in ORDER {
+        shrinker.max_work = max_work;
         let pass = PASSES.iter().find(|pass| pass.name == name).expect("the pass exists");
         let mut counts = PassCounts { name, tried: 0, kept: 0 };
         shrinker.run_pass(pass, &mut counts, progress, &mut |plans, see| {

@@ -113,11 +113,10 @@ impl Position {
 
 /// Keeps only the last stalls, because a run ends at its first violation.
 fn last_stalls(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
-    const KEPT: usize = 4;
-    let (run, step) = (&smallest.scenario, position.next_step());
-    let count = run.faults.len();
-    let kept = (count > 2 * KEPT && step < 2).then(|| count - KEPT..count)?;
-    run.with_stalls(kept, step == 0)
+    const TRIES: [(usize, bool); 4] = [(1, true), (4, true), (1, false), (4, false)];
+    let (run, count) = (&smallest.scenario, smallest.scenario.faults.len());
+    let &(kept, trims) = TRIES.get(position.next_step()).filter(|_| count > MANY)?;
+    run.with_stalls(count - kept..count, trims)
 }
 
 /// Keeps half of the stalls. A race needs one among hundreds. As long as the operations of the

@@ -4,6 +4,7 @@ use glomers_protocol::text::count;
 use glomers_workbench::executor::{Executor, Job};
 use glomers_workbench::internal::shrink_briefly;
 use glomers_workbench::search::shrink::{Shrinker, TriedRun};
+use glomers_workbench::verdict::WarningKind;
 
 use crate::cli::commands::recorded::{of_directory, read_run_file};
 use crate::cli::commands::shrink;
@@ -14,7 +15,6 @@ use crate::execution::Report;
 
 /// Starting a node can cost more than its counted work shows.
 const MAX_RUNS: u64 = 40;
-const MAX_WORK: u64 = 150_000;
 
 /// The stored run to report in place of `found`.
 pub(super) fn confirm(
@@ -36,19 +36,21 @@ pub(super) fn confirm(
         );
         return Ok(found);
     };
-    let mut shrunk = shrink_briefly(shrinker, MAX_WORK, executor, &mut |progress| {
+    let mut shrunk = shrink_briefly(shrinker, executor, &mut |progress| {
         bar.show(0, format!("{} left after {}", progress.size, count(progress.runs, "run")));
     })?;
     if shrunk.after == shrunk.before {
         return Ok(found);
     }
     shrunk.replay = shrunk.replay.with_architecture(settings.program.architecture(replay.plan()));
-    let small = settings.record(shrunk.replay.checked())?;
+    let mut small = settings.record(shrunk.replay.checked())?;
     executor.check()?;
     if small.conclusion.failure.is_none() {
         return Ok(found);
     }
     let choices = shrink::choices(&shrunk, &small.conclusion.sentence);
     shrink::mark_as_shrunk(&small.directory, &choices, Some(&found.directory))?;
+    // These are advice for the author of a fault script.
+    small.conclusion.warnings.retain(|warning| warning.kind != WarningKind::IdleFault);
     Ok(small)
 }

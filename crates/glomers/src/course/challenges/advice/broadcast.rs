@@ -15,8 +15,8 @@ pub(in crate::course::challenges) const BROADCAST_SINGLE_NODE: Advice = Advice {
     details: "\
 `topology` suggests neighbors for each node. You may ignore the suggestion, but you must reply.
 
-The test runs one node for 20 seconds and then makes a final read. Once the node has acknowledged a value, later reads
-must return it.",
+The test runs one node for 20 seconds and then makes a final read. That read must return every value that the node has
+acknowledged.",
     messages: MESSAGES,
     first: "The replies to `topology` and `broadcast` have no fields besides their type.",
     more: &[
