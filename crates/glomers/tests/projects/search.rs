@@ -103,7 +103,7 @@ fn stalls_reach_the_gap_between_contains_key_and_put() {
 
 /// Compiles `waits.c` to `./node`.
 fn waiting_node() -> Option<Sandbox> {
-    let sandbox = can_try("cc", "--version").then(Sandbox::new)?;
+    let sandbox = has_virtual_time().then(Sandbox::new)?;
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/waits.c");
     let mut compile = Command::new("cc");
     compile.args(["-g", "-pthread", "-o", "node", source]).current_dir(sandbox.path());
