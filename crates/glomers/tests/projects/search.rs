@@ -63,7 +63,7 @@ fn a_write_that_is_retried_after_a_timeout_fails_with_late_replies() {
 
 #[test]
 #[ignore = "needs Go"]
-fn a_read_of_a_map_without_its_lock_is_reported_with_one_stall_and_both_lines() {
+fn an_unlocked_read_of_a_map_is_reported_with_the_lines_of_the_read_and_the_write() {
     let Some(sandbox) = can_try("go", "version").then(Sandbox::new) else { return };
     let read = "\t\tfor message := range known {";
     let wrong = format!("mutex := new(sync.Mutex); mutex.Lock()\n{read}");

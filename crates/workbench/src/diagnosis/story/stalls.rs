@@ -67,7 +67,7 @@ fn describe(case: &Case<'_>) -> Option<Evidence> {
 /// Whether the stalled node crashes or receives the failure's last request during a stall.
 fn shows_failure(case: &Case<'_>, stall: &Fault) -> bool {
     /// A runtime first stops its other threads, and prints their stacks.
-    const TIME_TO_EXIT: Duration = Duration::from_millis(10);
+    const TIME_TO_EXIT: Duration = Duration::from_millis(100);
     let Targets::Nodes(nodes) = &stall.targets else { return false };
     match (case.error(), case.last_request()) {
         (Some(error), _) => {
