@@ -142,10 +142,11 @@ pub(super) fn of(challenge: &str) -> &'static [Sweep] {
                 "-w g-counter --node-count 3 --time-limit 1 --rate 100",
                 "--concurrency 1n --latency 0 --nemesis none"
             ),
+            // Every client is always busy. Some mistakes show only in the last adds of a run.
             overlap!(
-                3,
-                "-w g-counter --node-count 3 --time-limit 2 --rate 100",
-                "--latency 5 --nemesis none"
+                8,
+                "-w g-counter --node-count 3 --time-limit 0.5 --rate 1000",
+                "--latency 10 --nemesis none"
             ),
             late!(6, "-w g-counter --node-count 3 --time-limit 4 --rate 50 --latency 20"),
             stalls!(6, "-w g-counter --node-count 3"),
