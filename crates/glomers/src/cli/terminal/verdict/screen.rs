@@ -5,6 +5,7 @@
 
 use glomers_check::{Finding, RemarkKind};
 use glomers_protocol::{NodeId, text};
+use glomers_workbench::diagnosis::EvidenceKind;
 use glomers_workbench::diagnosis::trail::{Step, Trail};
 use glomers_workbench::internal::Policy;
 
@@ -22,6 +23,7 @@ const STATES_ROWS: usize = 2;
 const EXPERIMENT_ROWS: usize = 2;
 const HINT_ROWS: usize = 3;
 const DETAILS_ROWS: usize = 9;
+const CRASH_ROWS: usize = 3;
 const STEP_ROWS: usize = 2;
 /// Only the witness and its faults may need more steps than this.
 const MAX_STEPS: usize = 6;
@@ -61,14 +63,19 @@ pub(super) fn explanation(
     };
     let (proof_rows, story_rows) = (rows_for(essential), rows_for(wanted.max(essential)));
     let note_rows = if notes.is_empty() { 0 } else { 2 };
+    let quote = |screen: &mut Screen| screen.excerpt(details, &conclusion.sentence);
+    // A stall shows one side of a race, and the line of the crash shows the other.
+    let is_crash_first = trail.and_then(Trail::cause_kind) == Some(EvidenceKind::Disruption)
+        && details.is_some_and(|text| text.trim().lines().count() <= CRASH_ROWS);
+    let mut excerpt = if is_crash_first { quote(&mut screen) } else { String::new() };
     let mut cause = screen.keeping(proof_rows, |screen| screen.section(|it| it.cause(trail)));
     let hint = screen.keeping(story_rows, |screen| {
         screen.section(|screen| screen.whole(full::hint(report), "hint: ", HINT_ROWS))
     });
     // Without a known cause, a node's last output is more useful than the other steps.
-    let quote = |screen: &mut Screen| screen.excerpt(details, &conclusion.sentence);
-    let mut excerpt =
-        if is_explained { String::new() } else { screen.keeping(story_rows + note_rows, quote) };
+    if !is_explained {
+        excerpt = screen.keeping(story_rows + note_rows, quote);
+    }
     let experiment = |screen: &mut Screen| {
         screen.whole(
             trail.and_then(Trail::experiment).map(ToString::to_string),
@@ -81,7 +88,7 @@ pub(super) fn explanation(
     });
     let note_rows = if screen.rows >= story_rows + note_rows { note_rows } else { 0 };
     let steps = screen.keeping(note_rows, |screen| screen.section(|it| it.steps(report)));
-    if is_explained {
+    if is_explained && !is_crash_first {
         excerpt = screen.keeping(note_rows, quote);
     }
     let notes = screen.section(|screen| screen.notes(&notes));
