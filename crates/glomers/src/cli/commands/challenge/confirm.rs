@@ -22,9 +22,21 @@ pub(super) fn confirm(
     settings: &Settings,
     executor: &Executor<'_>,
 ) -> Result<Report, CliError> {
+    match shrunk_run(&mut found, settings, executor) {
+        // A signal ends the shrink, but the failure is proven already.
+        Err(_) if executor.check().is_err() => Ok(found),
+        shrunk => Ok(shrunk?.unwrap_or(found)),
+    }
+}
+
+fn shrunk_run(
+    found: &mut Report,
+    settings: &Settings,
+    executor: &Executor<'_>,
+) -> Result<Option<Report>, CliError> {
     // In the playground, each run would take seconds.
     let failure = found.conclusion.failure.clone().filter(|_| glomers_world::HAS_SUPERVISOR);
-    let Some(failure) = failure else { return Ok(found) };
+    let Some(failure) = failure else { return Ok(None) };
     let bar = Bar::new("shrink", None, "");
     let replay = of_directory(&found.directory, &read_run_file(&found.directory)?)?;
     let first = executor.run(Job::new(replay.checked()).with_history())?;
@@ -34,23 +46,23 @@ pub(super) fn confirm(
             "A replay did not fail in the same way, so this run is not shrunk. The node may depend \
              on something that virtual time does not control.",
         );
-        return Ok(found);
+        return Ok(None);
     };
     let mut shrunk = shrink_briefly(shrinker, executor, &mut |progress| {
         bar.show(0, format!("{} left after {}", progress.size, count(progress.runs, "run")));
     })?;
     if shrunk.after == shrunk.before {
-        return Ok(found);
+        return Ok(None);
     }
     shrunk.replay = shrunk.replay.with_architecture(settings.program.architecture(replay.plan()));
     let mut small = settings.record(shrunk.replay.checked())?;
     executor.check()?;
     if small.conclusion.failure.is_none() {
-        return Ok(found);
+        return Ok(None);
     }
     let choices = shrink::choices(&shrunk, &small.conclusion.sentence);
     shrink::mark_as_shrunk(&small.directory, &choices, Some(&found.directory))?;
     // These are advice for the author of a fault script.
     small.conclusion.warnings.retain(|warning| warning.kind != WarningKind::IdleFault);
-    Ok(small)
+    Ok(Some(small))
 }
