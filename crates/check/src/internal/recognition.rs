@@ -24,6 +24,8 @@ pub struct Recognition {
     /// Invocations, and those that name a key under `:key`.
     invocation_count: u64,
     beside_count: u64,
+    /// The invocations whose value begins with the content of their field `key`.
+    repeated_key_count: u64,
     /// Invocations whose value is a pair, those with nil as its second half (reads), and
     /// compare-and-sets.
     pair_count: u64,
@@ -116,7 +118,11 @@ impl Recognition {
         self.beside_count += u64::from(operation.get("key").is_some());
         match operation.get("key") {
             None | Some(Value::Nil) => _ = self.without_key.get_or_insert(operation.index),
-            Some(_) => self.has_key = true,
+            Some(key) => {
+                self.has_key = true;
+                let first = operation.value.as_sequence().and_then(<[Value]>::first);
+                self.repeated_key_count += u64::from(first == Some(key));
+            }
         }
         if operation.f == "add" {
             *self.adds_pairs.get_or_insert(true) &=
@@ -151,12 +157,20 @@ impl Recognition {
     /// Where the operations name their key.
     pub fn keys(&self) -> Keys {
         let all = |count: u64| count == self.invocation_count && count > 0;
-        if all(self.beside_count) {
-            return Keys::Beside;
-        }
         let has_keyed_cas = self.cas_count > 0 && self.nested_cas_count == self.cas_count;
-        let is_keyed = self.read_pair_count > 0 || has_keyed_cas;
-        if all(self.pair_count) && is_keyed { Keys::InValue } else { Keys::None }
+        let is_in_value = all(self.pair_count) && (self.read_pair_count > 0 || has_keyed_cas);
+        if is_in_value && (!all(self.beside_count) || all(self.repeated_key_count)) {
+            Keys::InValue
+        } else if all(self.beside_count) {
+            Keys::Beside
+        } else {
+            Keys::None
+        }
+    }
+
+    /// Whether the operations have a field `key`, and their values can't all be `[key, value]`.
+    pub fn has_keys_only_beside(&self) -> bool {
+        self.keys() == Keys::Beside && self.without_pair.is_some()
     }
 
     /// Checks that all operations have a key, or none.
@@ -190,8 +204,9 @@ impl Recognition {
     /// Whether the kind of history is still ambiguous, so that more operations may settle it.
     pub fn is_open(&self) -> bool {
         let may_have_keys = self.pair_count == self.invocation_count
-            && self.beside_count < self.invocation_count
-            && self.keys() == Keys::None;
+            && (self.beside_count < self.invocation_count
+                || self.repeated_key_count == self.invocation_count)
+            && self.keys() != Keys::InValue;
         let may_be_lists = !self.transactions.has_others && !self.transactions.is_decisive();
         let only =
             |allowed: &[&str]| self.functions.iter().all(|function| allowed.contains(&&**function));

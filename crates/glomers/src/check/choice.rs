@@ -112,7 +112,7 @@ pub(super) fn choose(
     if let Some((workload, who)) =
         question.workload.map(|workload| (workload, "selected by --workload")).or(metadata.workload)
     {
-        return workload_choice(workload, who, question, metadata, watch);
+        return workload_choice(workload, who, beginning, question, metadata, watch);
     }
     let kind = beginning.kind()?;
     let entry = registry::find(kind.checker)
@@ -199,16 +199,20 @@ fn require_use_of_options(entry: &Entry, question: &Question) -> Result<(), Stri
 fn workload_choice(
     workload: &Definition,
     who: &str,
+    beginning: &Recognition,
     question: &Question,
     metadata: &Metadata,
     watch: &Watch,
 ) -> Result<Choice, String> {
     let entry = workload.checker;
     require_use_of_options(entry, question)?;
-    let options = options(workload.keys, workload.is_maelstroms(), question, metadata, watch);
+    // The workload's clients record `[key, value]`, but other programs may use a field `key`.
+    let key_field = (workload.keys == Keys::InValue && beginning.has_keys_only_beside())
+        .then_some(Keys::Beside);
+    let keys = key_field.unwrap_or(workload.keys);
+    let options = options(keys, workload.is_maelstroms(), question, metadata, watch);
     let checker = Box::new(glomers_check::internal::build_for_run(entry, &options));
-    let checked_as =
-        format!("{} ({})", workload.name, name_with(entry, workload.keys, question, metadata));
+    let checked_as = format!("{} ({})", workload.name, name_with(entry, keys, question, metadata));
     let mut general: Vec<(Part, Box<dyn Checker>)> = vec![
         (Part::Exceptions, Box::<Exceptions>::default()),
         (Part::Stats, Box::new(Stats::new(question.mode))),
@@ -217,7 +221,7 @@ fn workload_choice(
         general.push((Part::Availability, Box::new(Availability::new(goal))));
     }
     Ok(Choice {
-        guess: Guess::default(),
+        guess: Guess { checker: None, keys: key_field },
         is_recorded_register: false,
         checked_as,
         reason: reason_with(who, entry, question),

@@ -31,20 +31,30 @@ fn every_checker_of_one_object_checks_each_key() {
                 (read, 1, "nil", first),
                 (read, 2, "nil", second),
             ];
-            let (mut beside, mut pairs) = (String::new(), String::new());
+            let [mut beside, mut pairs, mut both] = [const { String::new() }; 3];
             for (f, key, argument, result) in operations {
                 for (kind, value) in [("invoke", argument), ("ok", result)] {
                     let head = format!(":process 0 :type :{kind} :f :{f} :final? {}", f == read);
                     beside += &format!("{{{head} :key {key} :value {value}}}\n");
                     pairs += &format!("{{{head} :value [{key} {value}]}}\n");
+                    both += &format!("{{{head} :key {key} :value [{key} {value}]}}\n");
                 }
             }
-            for text in [beside, pairs] {
+            for text in [beside, pairs, both] {
                 let ended = with_files(&[("h.edn", &text)])
                     .glomers(format!("check h.edn --checker {checker}"));
                 ended.expect_code(code).expect_said(&["of each key"]);
             }
         }
+    }
+}
+
+#[test]
+fn the_checker_of_a_workload_takes_keys_from_their_own_field() {
+    for (value, code) in [(1, 0), (2, 1)] {
+        let history =
+            format!("write :key 1 :value 1; write :key 2 :value 2; read :key 1 :value {value}");
+        check(&history, "--workload lin-kv").expect_code(code);
     }
 }
 
