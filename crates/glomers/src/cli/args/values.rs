@@ -1,6 +1,7 @@
 //! Parsers for option values. A number without a unit has the unit of Maelstrom's option.
 
 use std::ffi::OsStr;
+use std::num::NonZero;
 use std::time::Duration;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
@@ -29,6 +30,11 @@ pub(crate) fn milliseconds(text: &str) -> Result<Duration, String> {
     duration(text, "ms").ok_or_else(|| {
         "expected a duration of at most a year, such as 100 (milliseconds), 0.5ms or 2s".to_owned()
     })
+}
+
+/// A number of parallel runs.
+pub(crate) fn jobs(text: &str) -> Result<NonZero<usize>, String> {
+    text.parse().map_err(|_| "expected a number of jobs, at least 1".to_owned())
 }
 
 /// A date, a timestamp, or `today`.

@@ -79,7 +79,7 @@ pub(crate) struct ChallengeArguments {
 
     /// How many runs of the search execute in parallel, at most four per CPU [default: one per
     /// CPU]. The result does not depend on it.
-    #[arg(short, long, value_name = "NUMBER")]
+    #[arg(short, long, value_name = "NUMBER", value_parser = values::jobs)]
     jobs: Option<NonZero<usize>>,
 
     #[command(flatten)]

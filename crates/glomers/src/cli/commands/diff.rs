@@ -15,7 +15,7 @@ use glomers_world::Journal;
 use super::sweep::{is_interrupted, seed_range, warn_about_one_seed};
 use crate::cli::args::plan::PlanArguments;
 use crate::cli::args::program::{self, NodeArguments};
-use crate::cli::args::{ModeArgument, PlainFormat, Sources};
+use crate::cli::args::{ModeArgument, PlainFormat, Sources, values};
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
@@ -38,7 +38,7 @@ pub(crate) struct DiffArguments {
     seeds: Range<u64>,
 
     /// Number of runs to execute in parallel [default: one per CPU]. It does not affect the result.
-    #[arg(long, value_name = "NUMBER")]
+    #[arg(long, value_name = "NUMBER", value_parser = values::jobs)]
     jobs: Option<NonZero<usize>>,
 
     /// Print Markdown, for a pull request.

@@ -15,8 +15,8 @@ use glomers_workbench::verdict::{Failure, headline};
 use super::recorded::{
     RecordedArguments, SHRUNK, not_reproduced, open_journal, print_steps, reproduce,
 };
-use crate::cli::args::Sources;
 use crate::cli::args::store::StoreArgument;
+use crate::cli::args::{Sources, values};
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::bar::Bar;
@@ -45,7 +45,7 @@ pub(crate) struct ShrinkArguments {
 
     /// How many runs execute in parallel, at most four per CPU [default: one per CPU]. The result
     /// does not depend on it.
-    #[arg(short, long, value_name = "NUMBER")]
+    #[arg(short, long, value_name = "NUMBER", value_parser = values::jobs)]
     jobs: Option<NonZero<usize>>,
 
     #[command(flatten)]

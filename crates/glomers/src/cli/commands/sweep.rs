@@ -88,7 +88,7 @@ pub(crate) struct SweepArguments {
 
     /// How many runs execute in parallel, at most four per CPU [default: one per CPU]. The result
     /// does not depend on it.
-    #[arg(short, long, value_name = "NUMBER")]
+    #[arg(short, long, value_name = "NUMBER", value_parser = values::jobs)]
     jobs: Option<NonZero<usize>>,
 
     /// Stop at the first invalid run.

@@ -98,7 +98,7 @@ impl StrategyEffects {
         let faults = joined(faults.iter().map(|it| format!("{} {}", it.0, grouped(*it.1))), ", ");
         match (&self.reason, self.missed) {
             (Some(reason), _) => reason.clone(),
-            _ if self.seeds == 0 => "none of these seeds was its turn".to_owned(),
+            _ if self.seeds == 0 => "needs more seeds".to_owned(),
             _ if faults.is_empty() => "none".to_owned(),
             (_, 0) => faults,
             (_, missed) => format!("{faults}; missed in {}", count(missed, "seed")),
