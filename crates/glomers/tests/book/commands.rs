@@ -10,21 +10,21 @@ use std::{fs, thread};
 use regex::Regex;
 
 use super::pages::Page;
-use crate::support::{Sandbox, compile, program};
+use crate::support::{Sandbox, build, compile, program};
 
 /// Substrings of the commands that are not run here, each with the reason.
-const NOT_RUN: [(&str, &str); 4] = [
-    (
-        "--bin target/debug/",
-        "the programs of the listings are run by the tests of their own packages",
-    ),
-    ("cargo ", "it takes minutes to build, and CI builds the same"),
+const NOT_RUN: [(&str, &str); 2] = [
     ("make run", "it takes as long as the official command, to which other tests hold it equal"),
     ("make test    #", "it is what runs this test"),
 ];
 
 /// Replacements that make a command quicker or deterministic.
-const SHORTER: [(&str, &str); 11] = [
+const SHORTER: [(&str, &str); 15] = [
+    // These two programs are built with the tests.
+    ("cargo build -p first-steps", r#"mkdir target && ln -s "$PROGRAMS" target/debug"#),
+    ("cargo run --", r#""$PROGRAMS/examples/lock""#),
+    ("cargo build", "cp -R ../edits/. . && cargo build --offline --target-dir target"),
+    ("--bin target/debug/", "--virtual --bin target/debug/"),
     ("glomers keep", "glomers keep --max-seeds 1"),
     ("shrink --max-runs 20", "shrink --max-runs 3"),
     ("shrink store/latest", "shrink store/latest --max-runs 2"),
@@ -132,6 +132,9 @@ fn run(commands: &[String]) -> Vec<Output> {
     if commands.iter().any(|command| command == "cd ../bank") {
         prepare_bank(&sandbox);
     }
+    if commands.iter().any(|command| command.starts_with("cargo ")) {
+        prepare_rust(&sandbox);
+    }
     let mut script = String::new();
     for command in commands {
         let command = SHORTER
@@ -148,6 +151,7 @@ fn run(commands: &[String]) -> Vec<Output> {
         .arg("-c")
         .arg(&script)
         .current_dir(sandbox.path())
+        .env("PROGRAMS", programs.to_string())
         .env("PATH", format!("{path}:{programs}"));
     shell.env_remove("GLOMERS_LOG").env_remove("MAKEFLAGS").env_remove("MAKELEVEL");
     let ended = sandbox.run(&mut shell);
@@ -218,6 +222,7 @@ fn prepare(directory: &Path) {
     for (folder, name) in [
         ("own-workloads", "queue.toml"),
         ("own-workloads", "queue.go"),
+        ("own-workloads", "lock.go"),
         ("histories", "history.jsonl"),
         ("histories", "traces.jsonl"),
         ("races", "counter.go"),
@@ -226,6 +231,24 @@ fn prepare(directory: &Path) {
     ] {
         fs::copy(book.join(folder).join(name), directory.join(name)).expect("writable");
     }
+}
+
+/// Provides the programs in Rust. `edits` has the counter that the reader pastes into a project,
+/// and a manifest that takes the library from this clone instead of the network.
+fn prepare_rust(sandbox: &Sandbox) {
+    build(&["--bin", "first", "--example", "lock"]);
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let page = Page::read(&root.join("docs/src/rust.md"));
+    let counter = page.blocks().into_iter().find(|block| block.language == "rust,test_harness");
+    sandbox.write("edits/src/main.rs", counter.expect("the page lists it").lines.join("\n"));
+    let manifest = format!(
+        "package = {{ name = 'counter', edition = '2024' }}\n\
+         dependencies.glomers-node.path = '{}/crates/node'\n\
+         [workspace]\n",
+        root.display()
+    );
+    sandbox.write("edits/Cargo.toml", manifest);
+    sandbox.write("edits/Cargo.lock", include_str!("../../../../Cargo.lock"));
 }
 
 /// Creates the reader's own service, with one bug and one harmless error that needs review.
