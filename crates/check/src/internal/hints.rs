@@ -36,6 +36,21 @@ impl Hints {
             .then(|| Finding::new("hint: if the register starts at 0, add --initial 0.", []))
     }
 
+    /// A hint for a history without keys, if it has a field whose meaning is unknown.
+    pub fn key_field(layout: &Layout) -> Option<Finding> {
+        let fields = layout.undecided();
+        let (subject, name) = match fields.as_slice() {
+            [] => return None,
+            [field] => (format!("the ignored field {field}"), field.as_str()),
+            _ => ("an ignored field".to_owned(), "NAME"),
+        };
+        let hint = format!(
+            "hint: all operations were checked as one object. If {subject} distinguishes objects, \
+             add --fields key={name}."
+        );
+        Some(Finding::new(hint, []))
+    }
+
     /// A hint if the field that was taken for errors also reports successes.
     pub fn outcome_field(&self, layout: &Layout) -> Option<Finding> {
         let field = layout.field(Role::Error).filter(|_| self.has_ok_error)?;

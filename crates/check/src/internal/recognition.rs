@@ -4,10 +4,12 @@
 //! the first operations. Counting continues to the end: if later operations contradict the guess,
 //! the verdict is dropped.
 
+mod acknowledgments;
 mod fit;
 
 use std::collections::BTreeSet;
 
+use self::acknowledgments::Acknowledgments;
 use self::fit::Fit;
 use crate::formats::Format;
 use crate::registry::Keys;
@@ -49,6 +51,7 @@ pub struct Recognition {
     adds_pairs: Option<bool>,
     /// The shapes of whole values, of the second halves of pairs, and of micro-operations.
     fits: [Fit; 3],
+    acknowledgments: Acknowledgments,
 }
 
 /// What is known from micro-operations.
@@ -93,6 +96,7 @@ impl Recognition {
             self.functions.insert(operation.f.clone());
         }
         self.transactions.observe(operation);
+        self.acknowledgments.observe(operation);
         let [whole, keyed, steps] = &mut self.fits;
         whole.observe(operation, &operation.value);
         if let Some([_, .., value]) = operation.value.as_sequence() {
@@ -225,7 +229,9 @@ impl Recognition {
                 steps.misfit(checker == "list-append", initial)
             }
             "bank" => values.ignored_value(),
-            _ => values.misfit(matches!(checker, "set-full" | "broadcast" | "log"), initial),
+            _ => values
+                .misfit(matches!(checker, "set-full" | "broadcast" | "log"), initial)
+                .or_else(|| self.acknowledgments.misfit()),
         }
     }
 

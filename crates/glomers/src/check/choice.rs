@@ -53,6 +53,11 @@ impl Choice {
 }
 
 impl Guess {
+    /// Whether the checker could check each key separately, but no keys were found.
+    pub(super) fn lacks_keys(&self) -> bool {
+        self.keys == Some(Keys::None)
+    }
+
     /// Why a violation would prove nothing, if the checker is a guess that the values don't fit.
     pub(super) fn doubt(&self, all: &Recognition, initial: &Value) -> Option<String> {
         let checker = self.checker?;

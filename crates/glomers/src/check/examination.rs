@@ -131,7 +131,11 @@ impl Examination {
             false => Some((client, "a client".to_owned())),
         });
         if let Some(doubt) = self.doubt.filter(|_| workload.validity == Validity::Invalid) {
+            let first = workload.findings.first();
+            let first =
+                first.map(|it| Finding::new(format!("That checker reports: {}", it.sentence), []));
             workload = Verdict::unknown(doubt);
+            workload.findings.extend(first);
             workload.findings.extend(std::mem::take(&mut self.types).into_finding());
         }
         let findings = &mut workload.findings;
@@ -142,7 +146,9 @@ impl Examination {
                 annotate_first(findings, note);
             }
             let first = findings.first().filter(|_| self.lacks_initial);
-            findings.extend(first.and_then(|first| self.hints.initial_value(first)));
+            let hint = first.and_then(|first| self.hints.initial_value(first));
+            let keyless = layout.filter(|_| self.guess.lacks_keys());
+            findings.extend(hint.or_else(|| Hints::key_field(keyless?)));
         } else if self.counts.unknown > 0 {
             findings.extend(layout.and_then(|layout| self.hints.outcome_field(layout)));
         }

@@ -10,6 +10,10 @@ const HISTORIES: &[(&str, &str, &[&str])] = &[
         "write 1; read nil > 2",
         &[
             "write 1; read nil > #{1}",
+            "write 1; read nil > 1.0",
+            "write :a > :stored; write :b > :exists; read nil > :a",
+            "write 1; cas [2 3] > 1; read nil > 1",
+            "write :a; cas [1 :b]; read nil > :b",
             "write 1; read nil > {:value 1 :version 1}",
             "write 1; read nil > 1; delete nil; read nil > :not-found",
             "write {:x 1}; write {:y 2}; read nil > {:x 1 :y 2}",
@@ -17,16 +21,34 @@ const HISTORIES: &[(&str, &str, &[&str])] = &[
             "write [0 [[:w 1 3] [:w 2 4]]]; read [0 [[:r 1 nil]]] > [0 [[:r 1 3]]]",
         ],
     ),
+    ("register", "write :a; write :b; read 0 > :a", &[]),
+    ("register", "write :a > :done; write :b > :done; read nil > :a", &[]),
     ("set-full", "add 1; read nil > [1]; read nil > []", &["add [1 2 3]; read nil > [1 2 3]"]),
     ("broadcast", "broadcast 1; read nil > [2]", &["broadcast 1; read nil > [{:id 1}]"]),
     ("pn-counter", "add 1; read nil > 2", &["add 1; add 2 > false; read nil > 1"]),
     (
         "queue",
         "enqueue 1; dequeue nil > 2",
-        &["enqueue 1; enqueue 2; dequeue nil > [1 2]", "enqueue 1; dequeue nil > {:job 1}"],
+        &[
+            "enqueue 1; enqueue 2; dequeue nil > [1 2]",
+            "enqueue 1; dequeue nil > {:job 1}",
+            "enqueue 1; dequeue nil > 1; enqueue 2 > :full; dequeue nil",
+        ],
     ),
-    ("log", "append 1; read nil > [2]", &["append 1; read nil > [[0 1]]"]),
-    ("mutex", "acquire nil; acquire nil", &["acquire :a; acquire :b"]),
+    (
+        "log",
+        "append 1; read nil > [2]",
+        &[
+            "append 1; read nil > [[0 1]]",
+            "append 1; append 2; read nil > 2",
+            "append 1; append 2; read 1 > [2]",
+        ],
+    ),
+    (
+        "mutex",
+        "acquire nil; acquire nil",
+        &["acquire :a; acquire :b", "acquire nil > :ok; acquire nil > :busy"],
+    ),
     ("unique-ids", "generate nil > 1; generate nil > 1", &["generate :a > 1; generate :b > 1"]),
     ("echo", "echo 1 > {:echo 2}", &["echo 1 > {:reply 1}"]),
     (
@@ -77,6 +99,7 @@ fn a_history_of_another_shape_is_unknown_until_the_checker_is_named() {
         check(wrong, "", 1, "");
         for other in *others {
             check(other, "", 2, &option);
+            check(other, "", 2, "That checker reports: ");
             check(other, &option, 1, "");
         }
     }

@@ -59,6 +59,14 @@ fn the_checker_of_a_workload_takes_keys_from_their_own_field() {
 }
 
 #[test]
+fn any_field_can_be_named_as_the_key() {
+    let history = "write :path 1 :value 1; write :path 2 :value 2; read :path 1 :value 1";
+    check(history, "").expect_code(1).expect_said(&["add --fields key=path"]);
+    check(history, "--fields key=path").expect_code(0);
+    check(&history.replace(":path", ":key 0 :path"), "--fields key=path").expect_code(0);
+}
+
+#[test]
 fn an_operation_without_a_key_is_named() {
     for key in ["", ":key nil"] {
         let history = format!("write :key 1 :value 1; write {key} :value 2; read :key 1 :value 2");

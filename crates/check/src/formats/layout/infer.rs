@@ -319,7 +319,7 @@ impl Layout {
     }
 
     /// The ignored fields that the options do not mention.
-    fn undecided(&self) -> Vec<Name> {
+    pub(crate) fn undecided(&self) -> Vec<Name> {
         let is_open =
             |name: &&Name| self.options.role_of(name).is_none() && names::role(name).is_none();
         self.ignored.iter().filter(is_open).cloned().collect()

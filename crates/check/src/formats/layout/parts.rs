@@ -81,7 +81,9 @@ impl Layout {
                 if name == "exception" && self.notation != Notation::Edn {
                     value = keywords::exception(value);
                 }
-                let is_ignored = self.options.role_of(&name).is_some();
+                // Checkers find the key by this name, even if another field has that role.
+                let is_ignored =
+                    self.options.role_of(&name).is_some() || name == "key" && self.has(Role::Key);
                 let is_empty_cell = value.is_nil() && self.notation == Notation::Table;
                 if !is_ignored
                     && !is_empty_cell

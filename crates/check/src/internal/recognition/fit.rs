@@ -19,7 +19,8 @@ const MAX_PENDING: usize = 1_000;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Shape {
     Bool,
-    Number,
+    Integer,
+    Float,
     Text,
     Keyword,
     List,
@@ -55,7 +56,8 @@ impl Shape {
         Some(match value {
             Value::Nil => return None,
             Value::Bool(_) => Self::Bool,
-            Value::Int(_) | Value::Float(_) | Value::Number(_) => Self::Number,
+            Value::Int(_) | Value::Number(_) => Self::Integer,
+            Value::Float(_) => Self::Float,
             Value::String(_) | Value::Tagged(_) => Self::Text,
             Value::Keyword(_) | Value::Symbol(_) => Self::Keyword,
             Value::List(items) | Value::Vector(items) | Value::Set(items) => {
@@ -71,7 +73,8 @@ impl Shape {
     fn noun(self) -> &'static str {
         match self {
             Self::Bool => "a Boolean",
-            Self::Number => "a number",
+            Self::Integer => "an integer",
+            Self::Float => "a floating-point number",
             Self::Text => "a string",
             Self::Keyword => "a keyword",
             Self::List => "a list",
@@ -102,6 +105,11 @@ impl Fit {
             self.sent.add(new.unwrap_or(value), index);
         } else if operation.is_ok() && takes_out {
             self.add_result(value, index);
+        } else if operation.is_ok()
+            && f == "cas"
+            && let Some([expected, _]) = value.as_sequence()
+        {
+            self.add_result(expected, index);
         } else if operation.is_ok() && f == "echo" {
             self.add_result(value.get("echo").unwrap_or(value), index);
         } else if operation.is_ok() && *value == Value::Bool(false) {
@@ -154,10 +162,15 @@ impl Fit {
             ("acquire", Process::Client(client)) => argument == Value::from(client),
             _ => argument == *value,
         };
-        let is_template = argument
-            .as_sequence()
-            .is_some_and(|parts| parts.iter().any(|it| it.as_sequence().is_some()));
-        if !is_copy && (is_template || *self.argument.get_or_insert(argument.clone()) != argument) {
+        let is_query = match &argument {
+            // All clients may name the same lock.
+            _ if operation.f == "acquire" => false,
+            Value::Int(number) => *number > 0,
+            other => other
+                .as_sequence()
+                .is_some_and(|parts| parts.iter().any(|it| it.as_sequence().is_some())),
+        };
+        if !is_copy && (is_query || *self.argument.get_or_insert(argument.clone()) != argument) {
             self.selecting.get_or_insert(operation.index);
         }
     }
@@ -172,9 +185,12 @@ impl Fit {
         };
         let odd = returned.0.iter().filter(|it| !is_known(it.0)).min_by_key(|it| it.1);
         let odd = odd.map(|(shape, index)| {
-            format!("operation {index} returned {}, which no operation sent", shape.noun())
+            format!("operation {index} found {}, which no operation sent", shape.noun())
         });
-        odd.or_else(|| self.ignored_value())
+        let single = [Shape::Integer, Shape::Keyword].iter().find_map(|it| self.returned.0.get(it));
+        let single = single.filter(|_| returns_elements && self.returned.0.len() == 1);
+        let single = single.map(|index| format!("operation {index} returned no collection"));
+        odd.or(single).or_else(|| self.ignored_value())
     }
 
     /// A clause on an argument or a result that the model has no use for.
