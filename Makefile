@@ -6,7 +6,7 @@
 # make challenges              run every challenge on the node that solves it
 # make debug                   show all runs at http://127.0.0.1:8080/
 # make test                    run the tests that need only Rust, make and a C compiler
-# make test-all                also run those with servers, browsers, other languages and long searches
+# make test-all                also run those with servers, browsers, other languages and long sweeps
 # make playground              build the web page that runs the workbench, in target/playground
 # make book                    build the book
 # make bench                   compare Glomers's speed with similar programs

@@ -435,7 +435,7 @@ pub(crate) fn name_problem(node: &NodeId) -> Option<&'static str> {
     } else if node.is_client() {
         Some("looks like a client's name (`c` followed by digits)")
     } else if name == glomers_world::NETWORK || glomers_world::services::find(name).is_some() {
-        Some("is the name of a service")
+        Some("is the name of a built-in service")
     } else {
         None
     }

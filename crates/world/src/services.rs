@@ -61,7 +61,7 @@ impl World {
     /// Adds every service, in the order of [`ALL`]. Each uses the random stream `service/NAME`.
     ///
     /// # Panics
-    /// If a host with the name of a service is alive.
+    /// If a host with the name of a built-in service is alive.
     pub fn add_services(&mut self) -> Vec<HostIndex> {
         self.add_services_with(false)
     }

@@ -92,7 +92,7 @@ pub(super) enum Command {
     Playground(serve::PlaygroundArguments),
     /// List, show or delete stored runs.
     Store(store::StoreArguments),
-    /// Explain a challenge, workload, service, fault or anomaly.
+    /// Explain a challenge, workload, built-in service, fault or anomaly.
     Explain(explain::ExplainArguments),
     /// Print a page of the documentation.
     Doc(reference::DocArguments),

@@ -87,7 +87,7 @@ fn a_program_that_cannot_start_is_the_callers_mistake() {
 fn a_node_is_not_named_like_a_service() {
     let line = format!("test -w echo --bin {} --nodes n1,lin-kv", program("echo"));
     let refused = Sandbox::new().glomers(line);
-    refused.expect_code(254).expect_noted(&["\"lin-kv\" is the name of a service"]);
+    refused.expect_code(254).expect_noted(&["\"lin-kv\" is the name of a built-in service"]);
 }
 
 #[test]

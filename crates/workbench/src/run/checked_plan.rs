@@ -363,7 +363,7 @@ mod tests {
                 plan.nemesis_interval = Duration::ZERO;
             }),
             ("looks like a client's", |plan| plan.nodes[0] = NodeId::from("c1")),
-            ("name of a service", |plan| plan.nodes[0] = NodeId::from("lin-kv")),
+            ("name of a built-in service", |plan| plan.nodes[0] = NodeId::from("lin-kv")),
             ("used twice", |plan| plan.nodes[1] = plan.nodes[0].clone()),
             ("only letters", |plan| plan.nodes[0] = NodeId::from("../n1")),
         ];

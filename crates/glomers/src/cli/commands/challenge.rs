@@ -72,8 +72,8 @@ pub(crate) struct ChallengeArguments {
     #[arg(long, value_name = "FILE")]
     bin: Option<PathBuf>,
 
-    /// Override the official duration, in seconds unless a unit is given. Such a run omits the
-    /// search, and does not count as solved.
+    /// Override the official duration, in seconds unless a unit is given. Such a run does not count
+    /// as solved. It omits the search, except in challenge 7c.
     #[arg(long, value_name = "TIME", value_parser = values::seconds)]
     time_limit: Option<Duration>,
 

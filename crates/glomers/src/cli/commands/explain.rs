@@ -17,8 +17,8 @@ use crate::course::{challenges, explain};
 /// The options of `glomers explain`.
 #[derive(Debug, Args)]
 pub(crate) struct ExplainArguments {
-    /// A service, fault, workload, challenge (3c), anomaly (G1b) or consistency model. Omit it to
-    /// list the services and faults.
+    /// A built-in service, fault, workload, challenge (3c), anomaly (G1b) or consistency model.
+    /// Omit it to list the built-in services and the faults.
     #[arg(value_name = "TOPIC", value_parser = Topic(values::Name::new(topics())))]
     topic: Option<String>,
 }

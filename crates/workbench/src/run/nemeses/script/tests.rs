@@ -105,7 +105,7 @@ fn errors_have_a_line_and_a_column() {
         ("at 1s n2 leaves\nat 2s n2 joins", "line 2, column 7: n2 was in this cluster before"),
         (
             "at 1s lin-kv joins",
-            "line 1, column 7: the node name \"lin-kv\" is the name of a service",
+            "line 1, column 7: the node name \"lin-kv\" is the name of a built-in service",
         ),
         (
             "at 1s n4 leaves",

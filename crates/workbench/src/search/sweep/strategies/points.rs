@@ -15,7 +15,7 @@ pub(super) const STRATEGY: Strategy = Strategy {
     name: "points",
     weight: 20,
     is_favored: |_| false,
-    does: "loses or delays each kind of request and reply, and kills or deploys its hosts",
+    does: "loses or delays each kind of request and reply, and kills or restarts its hosts",
     needs: "a cluster file with a `[test]`",
     effects: &[],
     applies,
