@@ -4,9 +4,9 @@
 //! stops using a key, although a node may lose its value much later. So some keys are written only
 //! once, and after the faults, every key is read at every node. That ends the run.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use glomers_check::OperationKind;
+use glomers_check::{Name, OperationKind};
 
 use crate::workloads::generator::{AFTER_FAULTS, Calm, Wanted};
 use crate::workloads::prelude::*;
@@ -19,6 +19,8 @@ const SINGLE_WRITES_IN_EPISODES: f64 = 0.2;
 const SINGLE_KEYS: u64 = 1_000;
 /// In a backlog, each thread overwrites a key of its own, which keeps the history easy to check.
 const BACKLOG_KEYS: usize = 100_000;
+/// A run ends early only after this many operations have succeeded, which is enough for a verdict.
+const MIN_SUCCESSES: u64 = 20;
 
 pub(super) struct Reread<G> {
     inner: G,
@@ -35,6 +37,8 @@ pub(super) struct Reread<G> {
     nodes: Vec<Node>,
     /// The key that each thread is rereading.
     reading: Vec<Option<i128>>,
+    /// How often each function has succeeded.
+    successes: BTreeMap<Name, u64>,
 }
 
 #[derive(Clone, Default)]
@@ -63,6 +67,7 @@ impl<G> Reread<G> {
             calm: None,
             nodes: vec![Node::default(); plan.endpoints().len()],
             reading: vec![None; plan.concurrency],
+            successes: BTreeMap::new(),
         }
     }
 
@@ -73,6 +78,12 @@ impl<G> Reread<G> {
             node.is_serving = false;
             node.unread.extend(if calm.is_final { &self.changed } else { &recent });
         }
+    }
+
+    /// Nodes that were down for most of the run need more operations, or it would be inconclusive.
+    fn has_tested_enough(&self) -> bool {
+        let total: u64 = self.successes.values().sum();
+        self.successes.values().all(|&count| count > 0) && total >= MIN_SUCCESSES
     }
 
     fn is_all_read(&self) -> bool {
@@ -119,7 +130,11 @@ impl<G: Generator> Generator for Reread<G> {
             self.begin(calm);
         }
         let mut free = (0..self.reading.len()).filter(|thread| context.free.contains(*thread));
-        if calm.is_final && context.now >= calm.since + AFTER_FAULTS && self.is_all_read() {
+        if calm.is_final
+            && context.now >= calm.since + AFTER_FAULTS
+            && self.is_all_read()
+            && self.has_tested_enough()
+        {
             return Some(request(free.next()?, "read", 0_u64, Value::Nil).into_last());
         }
         let count = self.nodes.len();
@@ -135,6 +150,7 @@ impl<G: Generator> Generator for Reread<G> {
         if operation.is_invoke() {
             return;
         }
+        *self.successes.entry(operation.f.clone()).or_default() += u64::from(operation.is_ok());
         let index = thread % self.nodes.len();
         let node = &mut self.nodes[index];
         node.is_serving = operation.is_ok() || operation.is_refused();
@@ -189,5 +205,28 @@ mod tests {
             generator.observe(request.thread, &invocation.completed(kind, request.value));
         }
         panic!("the reads never end");
+    }
+
+    #[test]
+    fn a_run_continues_until_enough_operations_have_succeeded_for_a_verdict() {
+        for (reads, has_cas, ends) in [(30, true, true), (5, true, false), (30, false, false)] {
+            let inner = repeat(|_| ("read".into(), Value::Nil));
+            let mut generator = Reread::new(&Plan::new("lin-kv", 0), 0.0, inner);
+            let (mut random, mut free) = (Random::derive(1, "workload"), FreeThreads::all(5));
+            free.calm = Some(Calm { since: Time::ZERO, is_final: true });
+            let (now, processes) = (Time::ZERO + AFTER_FAULTS, &[0, 1, 2, 3, 4]);
+            let context = Context { now, free: &free, processes, random: &mut random };
+            assert_eq!(generator.next_unpaced(&context), None);
+            for (f, kind, count) in [
+                ("cas", OperationKind::Fail, 30),
+                ("cas", OperationKind::Ok, usize::from(has_cas)),
+                ("read", OperationKind::Ok, reads),
+            ] {
+                let completion = Operation::invoke(0, f, Value::Nil).completed(kind, Value::Nil);
+                (0..count).for_each(|index| generator.observe(index % 5, &completion));
+            }
+            let is_last = generator.next_unpaced(&context).is_some_and(|it| it.is_last());
+            assert_eq!(is_last, ends, "{reads} reads");
+        }
     }
 }
