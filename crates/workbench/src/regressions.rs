@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
-use glomers_check::{FindingKind, Operation, Validity};
+use glomers_check::{Finding, FindingKind, Operation, Validity};
 use glomers_protocol::ErrorCode;
 use glomers_world::Latency;
 
@@ -139,7 +139,9 @@ impl Regression {
         // These failures come after the faults, which therefore don't excuse them.
         let is_unrecovered = run.lacks_final_reads()
             || run.all_findings().any(|finding| finding.is(FindingKind::Recovery));
-        let is_starved = plan.has_faults() && run.is_inconclusive() && !run.is_aborted;
+        let is_starved = plan.has_faults()
+            && (run.is_inconclusive() || self.is_left_to_seeds(&run))
+            && !run.is_aborted;
         if is_unrecovered || !(is_starved || is_turned_away) {
             return result(validity, run.sentence);
         }
@@ -149,6 +151,19 @@ impl Regression {
             Validity::Invalid => result(validity, run.sentence),
             _ => result(validity, format!("Even without faults: {}", control.sentence)),
         }
+    }
+
+    /// Whether a replay only lacks successes, and the seeds will decide. Nodes that restart slowly
+    /// may serve nothing before a replay ends, but a seed waits for them.
+    fn is_left_to_seeds(&self, run: &Conclusion) -> bool {
+        let is_lack = |kind| matches!(kind, FindingKind::Stats | FindingKind::MostlyRefused);
+        let mut kinds = run.all_findings().filter_map(Finding::kind).peekable();
+        kinds.peek().is_some()
+            && kinds.all(is_lack)
+            && self.replay.origin().is_some()
+            && self.replay.search().is_some_and(|search| {
+                search.seeds > 0 && !Failure::of(&search.failure).kinds().any(is_lack)
+            })
     }
 
     /// Replays the operations without faults. If they only reach followers, runs the workload's own

@@ -141,6 +141,20 @@ fn the_search_finds_a_bug_that_the_replay_misses_after_a_change_of_timing() {
 }
 
 #[test]
+fn the_seeds_decide_if_the_faults_of_a_long_replay_leave_no_success() {
+    let run = |max_seeds, behavior| {
+        let mut text = kept(true, max_seeds).replay.to_text("") + "at 0s for 40s cut n0 from n1\n";
+        text.extend((1..25).map(|second| format!("at {second}s client 0 echo \"a\"\n")));
+        let test = Regression { path: PathBuf::new(), replay: text.parse().expect("a test") };
+        let result = test.run(&Executor::new(&|| hosting(behavior), Mode::Strict));
+        result.expect("the nodes start").validity
+    };
+    assert_eq!(run(100, Behavior::NeedsQuorum), Validity::Valid);
+    assert_ne!(run(0, Behavior::NeedsQuorum), Validity::Valid);
+    assert_ne!(run(100, Behavior::Silent), Validity::Valid);
+}
+
+#[test]
 fn a_replay_has_the_trace_hash_of_its_run() {
     let nodes = || hosting(Behavior::NeedsQuorum);
     let executor = Executor::new(&nodes, Mode::Strict);
