@@ -18,7 +18,7 @@ const candidates = [
   ...["release", "debug"].map((kind) => join(repository, "target", kind, "glomers")),
 ];
 const native = candidates.find((path) => path !== "" && existsSync(path));
-// `make run` builds a program without them.
+// A build without the feature `nodes` has none.
 const hasNodes = native !== undefined && spawnSync(native, ["node", "--help"]).status === 0;
 
 const hashesIn = (text: string): string[] =>

@@ -66,9 +66,9 @@ pub(crate) fn start(program: &NodeProgram, logs: &Path) -> Option<StartStepped> 
     let (name, arguments) = arguments.split_first()?;
     let (name, make) =
         NODES.iter().find(|(node, _)| command == NodeProgram::BUILT_IN && name == node)?;
-    let is_own = system::this_program().is_ok_and(|own| {
-        own == program.program || system::canonical(&own).is_ok_and(|own| own == program.program)
-    });
+    let resolved = |path: &Path| system::canonical(path).unwrap_or_else(|_| path.to_owned());
+    let is_own =
+        system::this_program().is_ok_and(|own| resolved(&own) == resolved(&program.program));
     let (arguments, logs) = (arguments.to_vec(), logs.to_owned());
     is_own.then_some(Box::new(move |node: &NodeId, options, first_msg_id| {
         let path = logs.join(format!("{node}.log"));

@@ -97,3 +97,21 @@ fn a_kafka_run_without_txn_warns_in_its_results() {
         assert_eq!(sandbox.read("results.json").contains("ignored-option"), has_warning);
     }
 }
+
+#[test]
+#[cfg(feature = "nodes")]
+fn a_bundled_node_has_the_same_trace_through_a_link() {
+    if !has_virtual_time() {
+        return;
+    }
+    let sandbox = Sandbox::new();
+    let glomers = crate::support::workbench_program();
+    std::os::unix::fs::symlink(glomers, sandbox.path().join("link")).expect("a link");
+    let [direct, linked] = [&glomers.display().to_string(), "./link"].map(|program| {
+        let options = "--virtual -n 1 --time-limit 2 --seed 1";
+        sandbox.glomers(format!("test echo {program} {options} -- node echo")).expect_code(0);
+        let run: serde_json::Value = serde_json::from_str(&sandbox.read("run.json")).expect("JSON");
+        run["trace_hash"].as_str().expect("a run has a hash").to_owned()
+    });
+    assert_eq!(direct, linked);
+}
