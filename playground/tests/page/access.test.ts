@@ -68,8 +68,8 @@ test("every link between the site's pages leads to a file", { skip }, () => {
   }
 });
 
-test("a first visit transfers less than 2.7 MB, also from a server that compresses nothing", { skip }, () => {
+test("a first visit transfers less than 2.8 MB, also from a server that compresses nothing", { skip }, () => {
   const names = readdirSync(DIRECTORY).filter((name) => !isOnDemand(name));
   const bytes = names.reduce((sum, name) => sum + statSync(join(DIRECTORY, name)).size, 0);
-  assert.ok(bytes < 2_700_000, `${bytes} bytes`);
+  assert.ok(bytes < 2_800_000, `${bytes} bytes`);
 });
