@@ -25,8 +25,16 @@ use crate::program::Program;
 unsafe extern "C" {
     /// Loads a program. `text` holds its variables as `NAME=value`, its directory (which begins
     /// with a slash), its path and its arguments, separated by zero bytes. `polls` is
-    /// [`Program::polls_after_timeout`]. Returns its number, or -1 if it can't be run.
-    fn start(text: *const u8, length: usize, seed: i64, unix_start_ns: f64, polls: u32) -> i32;
+    /// [`Program::polls_after_timeout`]. Each read of a fine clock advances it by `tick_ns`. Returns
+    /// the program's number, or -1 if it can't be run.
+    fn start(
+        text: *const u8,
+        length: usize,
+        seed: i64,
+        unix_start_ns: f64,
+        polls: u32,
+        tick_ns: u32,
+    ) -> i32;
     /// Gives a program input, and runs it until it waits.
     fn step(program: i32, now_ns: f64, input: *const u8, length: usize, rest: *mut Rest);
     /// Copies the output of the last step, with the lengths that the step reported.
@@ -106,8 +114,10 @@ impl Tree {
         let text = parts.join("\0");
         let (seed, unix_start_ns) = (program.seed.cast_signed(), program.unix_time_ns as f64);
         let polls = u32::try_from(program.polls_after_timeout).unwrap_or(u32::MAX);
+        let tick_ns = u32::from(program.is_refined);
         // SAFETY: the text is read during the call only.
-        let number = unsafe { start(text.as_ptr(), text.len(), seed, unix_start_ns, polls) };
+        let number =
+            unsafe { start(text.as_ptr(), text.len(), seed, unix_start_ns, polls, tick_ns) };
         if number < 0 {
             return Err(StartError::NotHosted { path: program.path.clone() });
         }

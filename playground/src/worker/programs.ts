@@ -38,7 +38,14 @@ export class Programs {
   }
 
   readonly imports = {
-    start: (text: number, length: number, seed: bigint, unixStartNs: number, pollsAfterTimeout: number): number => {
+    start: (
+      text: number,
+      length: number,
+      seed: bigint,
+      unixStartNs: number,
+      pollsAfterTimeout: number,
+      tickNs: number,
+    ): number => {
       const parts = new TextDecoder().decode(this.#bytes(text, length)).split("\0");
       // Variables, as `NAME=value`, come before the directory.
       const first = parts.findIndex((part) => part.startsWith("/"));
@@ -50,7 +57,8 @@ export class Programs {
       const directory: string = variables.PWD ?? real;
       const parent = parentOf(real);
       if (directory !== real) this.#files.put(parentOf(directory).slice(1), new Link(parent));
-      const program = interpreter.start({ directory, path, words, variables, seed, unixStartNs, pollsAfterTimeout });
+      const time = { unixStartNs, pollsAfterTimeout, tickNs };
+      const program = interpreter.start({ directory, path, words, variables, seed, ...time });
       if (parent !== this.#run.directory) this.#run = { number: this.#run.number + 1, directory: parent, nowNs: 0 };
       this.#programs.set(++this.#started, { program });
       return this.#started;

@@ -49,6 +49,13 @@ test("only timers advance time", () => {
   assert.equal(done.stdout, "3600000 true\n");
 });
 
+test("successive reads of a fine clock differ", () => {
+  for (const read of ["process.hrtime.bigint()", "performance.now()"]) {
+    const done = runProgram({ "main.js": `console.log(new Set(Array.from({ length: 100 }, () => ${read})).size);` });
+    assert.equal(done.stdout, "100\n", read);
+  }
+});
+
 test("a program that waits for the clock in a loop ends", () => {
   const done = runProgram({ "main.js": "const end = Date.now() + 50; while (Date.now() < end); console.log('done');" });
   assert.deepEqual([done.stdout, done.exit], ["done\n", 0]);

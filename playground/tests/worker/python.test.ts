@@ -43,6 +43,18 @@ while line := stdin.readline():
   assert.match(stderr, /ZeroDivisionError/);
 });
 
+test("successive reads of a fine clock differ", () => {
+  for (const clock of ["time_ns", "monotonic_ns", "perf_counter_ns", "monotonic", "perf_counter"]) {
+    const { stdout, stderr } = run(`
+import time
+class Ids:
+    next = time.${clock}
+print(len({Ids().next() for _ in range(100)}))
+`);
+    assert.equal(stdout + stderr, "100\n", clock);
+  }
+});
+
 test("a timer can wake an event loop", () => {
   const { stdout, nowNs } = run(`
 import asyncio, threading

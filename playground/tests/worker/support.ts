@@ -61,6 +61,7 @@ export class Stepped {
       seed,
       unixStartNs: 1767225600e9,
       pollsAfterTimeout: 4,
+      tickNs: 1,
     });
   }
 

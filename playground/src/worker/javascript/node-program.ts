@@ -79,6 +79,8 @@ export class NodeProgram implements Program, HostCallbacks {
   #hasBegun = false;
   #wait: Wait | undefined;
   #nowNs = 0;
+  /** How far its reads have advanced the monotonic clock. */
+  #driftNs = 0;
   /** When a wait last timed out. */
   #expiredAtNs = -1;
   /** How many polls have found nothing in this step. */
@@ -327,7 +329,9 @@ export class NodeProgram implements Program, HostCallbacks {
       this.#pauseNs = Math.min(2 * this.#pauseNs, LONGEST_PAUSE_NS);
       this.#publishTime();
     }
-    return BigInt(isMonotonic ? this.#nowNs : Math.trunc(this.#start.unixStartNs + this.#nowNs));
+    if (!isMonotonic) return BigInt(Math.trunc(this.#start.unixStartNs + this.#nowNs));
+    this.#driftNs += this.#start.tickNs;
+    return BigInt(this.#nowNs + this.#driftNs);
   }
 
   resolve(from: string, specifier: string): string {

@@ -36,6 +36,7 @@ interface Nodes {
     variables: [string, string][],
     seed: bigint,
     pollsAfterTimeout: number,
+    tickNs: number,
   ): Kept;
   step(
     program: Kept,
@@ -73,14 +74,14 @@ export class Python implements Interpreter {
     return path.endsWith(".py");
   }
 
-  start({ directory, path, words, variables, seed, unixStartNs, pollsAfterTimeout }: Start): Program {
+  start({ directory, path, words, variables, seed, unixStartNs, pollsAfterTimeout, tickNs }: Start): Program {
     // The project's files may have been replaced since the last start.
     this.#unmountProject?.();
     this.#unmountProject = this.#mount(PROJECT);
     const unmount = this.#mount(directory);
     const environment = Object.entries(variables);
     const program = at(0, unixStartNs, () =>
-      this.#nodes.start(directory, path, words, environment, seed, pollsAfterTimeout),
+      this.#nodes.start(directory, path, words, environment, seed, pollsAfterTimeout, tickNs),
     );
     return {
       step: (nowNs: number, input: Uint8Array): StepResult => {

@@ -103,7 +103,10 @@ class Loop(asyncio.BaseEventLoop):
         self._lines: list[asyncio.Future] = []
 
     def time(self) -> float:
-        return (CLOCK_START_NS + self.program.now_ns) / 1_000_000_000
+        return self._time_with(self.program.tick())
+
+    def _time_with(self, drift_ns: int) -> float:
+        return (CLOCK_START_NS + self.program.now_ns + drift_ns) / 1_000_000_000
 
     def select(self, _timeout: float | None) -> list:
         """The ready readers, as a selector would return them: that of stdin, if there is input."""
@@ -173,7 +176,8 @@ class Loop(asyncio.BaseEventLoop):
             heapq.heappop(self._scheduled)._scheduled = False
         if not self._scheduled:
             return None
-        ms = math.ceil((self._scheduled[0]._when - self.time()) * 1e3)
+        # This is not a read of the clock: `_run_once` makes that one.
+        ms = math.ceil((self._scheduled[0]._when - self._time_with(self.program.drift_ns)) * 1e3)
         # `select.epoll` converts to seconds and back, and rounds up again.
         return max(0, -(-math.ceil(ms * 1e-3 * 1e9) // 1_000_000))
 

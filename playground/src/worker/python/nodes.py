@@ -12,6 +12,8 @@ import linecache
 import logging
 import os
 import sys
+import time
+from collections.abc import Callable
 from typing import Any, NoReturn
 
 from . import threads
@@ -85,11 +87,18 @@ def leave(program: Program) -> None:
 
 
 def start(
-    directory: str, path: str, words: list[str], variables: list[tuple[str, str]], seed: int, polls_after_timeout: int
+    directory: str,
+    path: str,
+    words: list[str],
+    variables: list[tuple[str, str]],
+    seed: int,
+    polls_after_timeout: int,
+    tick_ns: int,
 ) -> Program:
     linecache.clearcache()
     importlib.invalidate_caches()
     program = Program(directory, path, list(words), seed, polls_after_timeout)
+    program.tick_ns = tick_ns
     program.environment = own_environment | {os.fsencode(name): os.fsencode(value) for name, value in variables}
     return program
 
@@ -133,6 +142,11 @@ def exit_now(status: int) -> NoReturn:
     raise SystemExit(status)
 
 
+def ticking(read: Callable[[], float], nanosecond: float) -> Callable[[], float]:
+    """A clock that each read advances. Like a built-in function, it does not become a method in a class."""
+    return staticmethod(lambda: read() + (current.tick() if current else 0) * nanosecond)
+
+
 def install() -> None:
     """Replaces functions that would not work here, or would not be deterministic."""
     replaced: Any = asyncio
@@ -143,5 +157,8 @@ def install() -> None:
     urandom = os.urandom
     os.urandom = lambda count: current.random.randbytes(count) if current else urandom(count)
     os._exit = exit_now
+    for clock in ("time", "monotonic", "perf_counter"):
+        for name, nanosecond in ((clock, 1e-9), (f"{clock}_ns", 1)):
+            setattr(time, name, ticking(getattr(time, name), nanosecond))
     threads.install(lambda: own_program().timers)
     sys.meta_path.insert(0, Finder)

@@ -21,9 +21,15 @@ class State:
         self.input = Input()
         self.stdin = io.TextIOWrapper(io.BufferedReader(self.input), encoding="utf-8")
         self.now_ns, self.expired_at_ns = 0, -1
+        self.tick_ns, self.drift_ns = 0, 0
         self.polls, self.pause_ns = 0, POLL_NS
         self.polls_after_timeout, self.empty_polls = polls_after_timeout, 0
         self.main: asyncio.Task | None = None
+
+    def tick(self) -> int:
+        """Counts a read of a clock, and returns how many nanoseconds the earlier reads have added to it."""
+        self.drift_ns += self.tick_ns
+        return self.drift_ns - self.tick_ns
 
     def polls_for_free(self) -> bool:
         """Counts a poll that found nothing in this step, and returns whether it takes no time."""
