@@ -25,8 +25,8 @@ use crate::program::Program;
 unsafe extern "C" {
     /// Loads a program. `text` holds its variables as `NAME=value`, its directory (which begins
     /// with a slash), its path and its arguments, separated by zero bytes. `polls` is
-    /// [`Program::polls_after_timeout`]. Each read of a fine clock advances it by `tick_ns`. Returns
-    /// the program's number, or -1 if it can't be run.
+    /// [`Program::polls_after_timeout`]. Each read of a fine clock advances it by `tick_ns`.
+    /// Returns the program's number, or -1 if it can't be run.
     fn start(
         text: *const u8,
         length: usize,
