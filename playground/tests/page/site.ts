@@ -118,7 +118,8 @@ export class Site {
       if (!isOwn) errors.push(`a request to ${request.url()}`);
     });
     const page = await context.newPage();
-    page.setDefaultTimeout(60_000);
+    // On a busy machine, loading Python can take more than a minute.
+    page.setDefaultTimeout(180_000);
     const report = (error: string) => {
       if (!HARMLESS.some((pattern) => pattern.test(error))) errors.push(error);
     };
