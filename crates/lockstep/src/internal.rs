@@ -2,6 +2,8 @@
 
 pub mod data_files;
 pub mod folders;
+#[cfg(supervisor)]
+pub mod fork_lock;
 pub mod losses;
 pub mod neighbors;
 pub mod plain_path;

@@ -141,6 +141,9 @@
 //! that started it. One thread can hold many processes, and processes on different threads are
 //! independent.
 //!
+//! Don't start ordinary processes on another thread during a step. Until its exec, such a child has
+//! copies of the supervisor's descriptors, so a file that a program closes can stay open too long.
+//!
 //! # Modules, in reading order
 //!
 //! `program` and `machine` describe what to run, `process` is the caller's handle, and `outcome`

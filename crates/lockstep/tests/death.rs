@@ -3,6 +3,7 @@
 use std::process::{Command, Stdio};
 use std::{env, fs};
 
+use glomers_lockstep::internal::fork_lock::spawn;
 use glomers_lockstep::{Output, Process};
 
 use crate::support::{behavior, behaviors_with, within_limit};
@@ -31,12 +32,12 @@ fn the_death_of_the_supervisor_kills_its_programs() {
     within_limit(|| {
         let directory = tempfile::tempdir().unwrap();
         let ready = directory.path().join("ready");
-        let mut victim = Command::new(env::current_exe().unwrap())
+        let mut command = Command::new(env::current_exe().unwrap());
+        command
             .args(["--ignored", "--exact", "death::child_process_victim"])
             .env(VICTIM, &ready)
-            .stdout(Stdio::null())
-            .spawn()
-            .unwrap();
+            .stdout(Stdio::null());
+        let mut victim = spawn(&mut command).unwrap();
         while !ready.exists() {
             assert!(victim.try_wait().unwrap().is_none(), "the victim ended by itself");
             std::thread::yield_now();

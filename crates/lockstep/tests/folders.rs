@@ -12,7 +12,9 @@ use rustix::fs::{XattrFlags, getxattr, setxattr};
 use tempfile::TempDir;
 
 use crate::requirements::ran_in_own_process;
-use crate::support::{Run, become_ordinary_user, compile, differences, is_root, run, within_limit};
+use crate::support::{
+    Run, become_ordinary_user, compile, differences, is_root, output_of, run, within_limit,
+};
 
 static RANDOM_CALLS: LazyLock<PathBuf> = LazyLock::new(|| compile("folders.c", "folders", &[]));
 
@@ -63,7 +65,7 @@ impl Host {
     }
 
     fn on_kernel(&self, seed: u32, count: u32) -> String {
-        let output = Command::new(&*RANDOM_CALLS).args(self.arguments(seed, count)).output();
+        let output = output_of(Command::new(&*RANDOM_CALLS).args(self.arguments(seed, count)));
         String::from_utf8(output.expect("it starts").stdout).expect("it is text")
     }
 
@@ -149,7 +151,12 @@ fn a_directory_that_was_opened_before_its_copy_can_be_synced() {
         let source = "#include <unistd.h>\nint main(void) { return fsync(3); }";
         let [text, program] = ["sync.c", "sync"].map(|name| host.scratch.path().join(name));
         fs::write(&text, source).unwrap();
-        assert!(Command::new("cc").arg("-o").args([&program, &text]).status().unwrap().success());
+        assert!(
+            output_of(Command::new("cc").arg("-o").args([&program, &text]))
+                .unwrap()
+                .status
+                .success()
+        );
         let mut process =
             Process::start(&host.script("exec 3<a; rm a/f; /test-nodes/sync")).unwrap();
         while let Some(now_ns) = process.deadline_ns() {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use glomers_lockstep::{Machine, Output, Process, Program, SyncMode};
 use tempfile::TempDir;
 
-use crate::support::{SECOND_NS, compile, run, within_limit};
+use crate::support::{SECOND_NS, compile, output_of, run, within_limit};
 
 /// A program of `machine.c` on a private machine.
 struct Node {
@@ -177,7 +177,7 @@ fn marked_semaphores() -> Option<usize> {
     let table = fs::read_to_string("/proc/sysvipc/sem").ok()?;
     let ids = table.lines().skip(1).filter_map(|line| line.split_whitespace().nth(1));
     let is_marked = |id| {
-        let about = Command::new("ipcs").args(["-s", "-i", id]).output().ok()?.stdout;
+        let about = output_of(Command::new("ipcs").args(["-s", "-i", id])).ok()?.stdout;
         Some(usize::from(String::from_utf8_lossy(&about).contains(" 31999 ")))
     };
     ids.map(is_marked).sum()

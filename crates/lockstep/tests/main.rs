@@ -13,6 +13,7 @@ mod counter_trap;
 mod death;
 mod disks;
 mod folders;
+mod forks;
 mod go_event_loop;
 mod host;
 mod leaks;

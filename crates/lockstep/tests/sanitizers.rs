@@ -5,13 +5,14 @@ use std::process::Command;
 use glomers_lockstep::{Notice, Program};
 
 use crate::requirements::skip;
-use crate::support::{enter_container, run, try_compile, within_limit};
+use crate::support::{enter_container, output_of, run, try_compile, within_limit};
 
 /// `bug` is an argument of the program, and a part of the sanitizer's report about it.
 fn check(sanitizer: &'static str, bug: Option<(&'static str, &'static str)>) {
     within_limit(move || {
         let option = format!("-fsanitize={sanitizer}");
-        let works = |file: &_| Command::new(file).output().is_ok_and(|it| it.status.success());
+        let works =
+            |file: &_| output_of(&mut Command::new(file)).is_ok_and(|it| it.status.success());
         let Some(file) = try_compile("sanitized.c", sanitizer, &[&option]).filter(works) else {
             return skip(&format!("programs built with {option} don't run on this machine"));
         };

@@ -1,7 +1,7 @@
 //! Starts a program under `ptrace`, and prepares each executable before its first instruction.
 //!
 //! - `launch`: fork, attach and exec; `filter`: the seccomp filter that it installs;
-//! - `forks`: keeps a new child's copies of descriptors from affecting other programs;
+//! - `forks`: waits for other children to close their inherited descriptors;
 //! - `addresses`: undoes address space randomization; `sanitizers`: programs that need other
 //!   addresses;
 //! - `stack`: replaces the random bytes that the kernel gave the program;

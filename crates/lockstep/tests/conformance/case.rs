@@ -10,6 +10,7 @@ use std::time::Duration;
 use std::{fmt, thread};
 
 use glomers_lockstep::internal::folders::{Folders, SystemFolders};
+use glomers_lockstep::internal::fork_lock::spawn;
 use glomers_lockstep::internal::refined;
 use glomers_lockstep::net::Network;
 use glomers_lockstep::{Machine, Notice, Program};
@@ -145,7 +146,8 @@ impl Case {
         // Unlike a pipe, a file can be read to its end while a stray process has it open.
         let output = scratch.root.join("stdout");
         let file = File::options().create(true).append(true).open(&output).expect("it is ours");
-        let mut child = Command::new(self.program)
+        let mut command = Command::new(self.program);
+        command
             .args(&self.arguments)
             .current_dir(scratch.empty_directory())
             .env_clear()
@@ -153,9 +155,8 @@ impl Case {
             .stdin(Stdio::null())
             .stdout(file)
             .stderr(Stdio::null())
-            .process_group(0)
-            .spawn()
-            .expect("it starts");
+            .process_group(0);
+        let mut child = spawn(&mut command).expect("it starts");
         let group = Pid::from_raw(child.id().try_into().expect("an id fits"));
         let (ended, has_ended) = channel();
         thread::spawn(move || ended.send(child.wait().expect("it is a child")));

@@ -15,6 +15,7 @@ use std::process::Command;
 use super::case::{Case, Setup, Trial};
 use super::differences::report_of;
 use super::environment::Environment;
+use crate::support::output_of;
 
 macro_rules! families {
     ($($family:ident),* $(,)?) => {$(
@@ -44,7 +45,7 @@ families! {
 }
 
 fn check_family(program: &'static Path, environment: Environment) {
-    let listing = Command::new(program).output().expect("it starts").stdout;
+    let listing = output_of(&mut Command::new(program)).expect("it starts").stdout;
     let listing = String::from_utf8(listing).expect("it is text");
     assert!(!listing.is_empty(), "{} lists no cases", program.display());
     let only = env::var("GLOMERS_ONLY").ok();

@@ -11,7 +11,9 @@ use glomers_lockstep::{Output, Process, Program};
 
 use super::{OTHER, OWN, container, network};
 use crate::requirements::skip;
-use crate::support::{SECOND_NS, compile, differences, enter_container, run, within_limit};
+use crate::support::{
+    SECOND_NS, compile, differences, enter_container, output_of, run, within_limit,
+};
 
 const LATENCY_NS: u64 = 100_000;
 
@@ -27,7 +29,7 @@ struct Suite {
 impl Suite {
     fn new(name: &str) -> Suite {
         let file = compile(&format!("{name}.c"), name, &[]);
-        let output = Command::new(&file).args(["127.0.0.1"; 2]).output().expect("it starts");
+        let output = output_of(Command::new(&file).args(["127.0.0.1"; 2])).expect("it starts");
         Suite { file, on_kernel: String::from_utf8(output.stdout).expect("it is text") }
     }
 

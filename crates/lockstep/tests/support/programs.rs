@@ -1,17 +1,25 @@
 //! Builds the programs in `tests/programs`, each at most once per process.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Command, Output, Stdio};
 use std::sync::{Arc, LazyLock, Mutex, OnceLock};
 
 use glomers_lockstep::Program;
+use glomers_lockstep::internal::fork_lock::spawn;
 use tempfile::TempDir;
 
 use crate::requirements::is_installed;
 
 pub(crate) fn source(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/programs").join(name)
+}
+
+/// Like [`Command::output`], which would affect the programs of concurrent tests.
+pub(crate) fn output_of(command: &mut Command) -> io::Result<Output> {
+    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    spawn(command)?.wait_with_output()
 }
 
 /// One of the behaviors in `behaviors.c`.
@@ -88,7 +96,7 @@ fn build_once(
     let has_succeeded = build.get_or_init(|| {
         let mut command = Command::new(compiler);
         add_arguments(command.stdin(Stdio::null()), &output);
-        let status = command.status();
+        let status = spawn(&mut command).and_then(|mut child| child.wait());
         status.unwrap_or_else(|error| panic!("these tests need `{compiler}`: {error}")).success()
     });
     has_succeeded.then_some(output)

@@ -8,8 +8,8 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::lookup;
+use crate::internal::fork_lock::spawn;
 use crate::linux::kernel::{Result, arch};
-use crate::linux::loader::forks::forking;
 use crate::linux::models::handle::key_of;
 use crate::linux::models::machine::bytecode::{self, Module, Stamp};
 use crate::linux::models::machine::paths::{Intent, Resolved, as_path};
@@ -45,9 +45,8 @@ pub(super) fn provide(
     let has_traps = tree.program.has_virtual_counter;
     Ok(module.compile(&interpreter, as_path(&source.visible), &text, stamp, |command| {
         // The compiler would inherit the traps.
-        let _alone = forking();
         arch::set_own_traps(false);
-        let child = command.spawn();
+        let child = spawn(command);
         arch::set_own_traps(has_traps);
         child
     }))

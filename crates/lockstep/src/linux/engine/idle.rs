@@ -11,7 +11,6 @@ use crate::linux::kernel::memory::Memory;
 use crate::linux::kernel::procfs::is_asleep;
 use crate::linux::kernel::ptrace::{self, Status};
 use crate::linux::kernel::watchdog::sleep_briefly;
-use crate::linux::loader::forks::await_forks;
 use crate::linux::models::spin::Workload;
 use crate::linux::state::thread::{Resume, State, Thread};
 use crate::linux::state::tree::Tree;
@@ -133,9 +132,6 @@ fn check_blocked_threads(tree: &mut Tree) -> Result<bool, StepError> {
 fn poll_files(tree: &mut Tree) -> bool {
     readiness::check_registrations(tree);
     let waiting = unchecked(tree, |event| matches!(event, Event::Files(_)));
-    if !waiting.is_empty() {
-        await_forks();
-    }
     let ready = readiness::ready_threads(tree, &waiting);
     for &id in &ready {
         if let Some(request) = &mut tree.tasks.thread_mut(id).request {

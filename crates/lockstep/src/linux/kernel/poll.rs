@@ -7,12 +7,15 @@ use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::libc;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 
+use crate::internal::fork_lock::await_forks;
+
 /// The events with which a read or a write does not block.
 pub(crate) const READABLE: i16 = libc::POLLIN | libc::POLLHUP | libc::POLLERR;
 pub(crate) const WRITABLE: i16 = libc::POLLOUT | libc::POLLHUP | libc::POLLERR;
 
 /// Polls files without blocking. Retries if a signal to this process interrupts the call.
 pub(crate) fn poll_now(files: &mut [PollFd<'_>]) -> nix::Result<i32> {
+    await_forks();
     loop {
         match poll(files, PollTimeout::ZERO) {
             Err(Errno::EINTR) => {}

@@ -10,6 +10,7 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::{Error, Result, Tid};
+use crate::internal::fork_lock::await_forks;
 
 /// The status that `waitpid` reported for a thread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -95,6 +96,7 @@ pub(crate) fn resume(tid: Tid, until: Until) -> Result<()> {
 
 /// Resumes a thread that is stopped for a signal, and delivers this one.
 pub(crate) fn deliver(tid: Tid, until: Until, signal: i32) -> Result<()> {
+    await_forks();
     let kind = match until {
         Until::Trap => libc::PTRACE_CONT,
         Until::CallBoundary => libc::PTRACE_SYSCALL,

@@ -14,6 +14,7 @@ use rustix::process::{Pid, PidfdFlags, PidfdGetfdFlags, WaitId, WaitIdOptions};
 pub(crate) use shared_page::{PAGE_WORDS, SharedPage};
 
 use super::{Error, Result, Tid};
+use crate::internal::fork_lock::await_forks;
 
 /// A descriptor for a process, which keeps referring to it even if its id is reused.
 pub(crate) fn open_pidfd(process: Tid) -> io::Result<OwnedFd> {
@@ -26,6 +27,7 @@ pub(crate) fn duplicate_from(pidfd: &OwnedFd, descriptor: i32) -> Result<OwnedFd
     if descriptor < 0 {
         return Err(Errno::EBADF.into());
     }
+    await_forks();
     rustix::process::pidfd_getfd(pidfd, descriptor, PidfdGetfdFlags::empty())
         .map_err(|error| Error::of_access(Errno::from_raw(error.raw_os_error())))
 }

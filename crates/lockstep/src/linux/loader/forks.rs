@@ -1,29 +1,14 @@
-//! From its fork until its exec, a child has copies of all descriptors of this process.
-//!
-//! A program sees that a pipe or socket is closed only when no copy is left. Without the waits in
-//! this module, its run would depend on what other threads start.
+//! A program sees that a pipe or socket is closed only when no new child has a copy of it.
 
 use std::os::fd::OwnedFd;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
 
+use crate::internal::fork_lock::await_forks;
 use crate::linux::kernel::sockets;
 
 /// How long to wait for a child that may never reach an exec.
 const EXEC_TIMEOUT_MS: u32 = 10_000;
-
-/// The lock that is held from the fork of a program until its exec.
-pub(crate) fn forking() -> MutexGuard<'static, ()> {
-    static FORKING: Mutex<()> = Mutex::new(());
-    // It guards nothing that a panic could leave half done.
-    FORKING.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// Waits for any program that another thread is starting.
-pub(crate) fn await_forks() {
-    drop(forking());
-}
 
 /// Closes a pipe or socket, and waits until no copy is left. This includes the copies in children
 /// that other code in this process has forked, without the lock.

@@ -4,6 +4,7 @@
 //! ```text
 //! supervisor                          child
 //! fork ------------------------------> own session, standard streams, all else closed
+//! waits for the report <------------- reports that it is ready
 //! PTRACE_SEIZE                        waits for a byte
 //! sends the byte -------------------> directory, signals, personality, filter, exec
 //! waits for the exec stop
@@ -33,8 +34,8 @@ use rustix::thread::{
 };
 use seccompiler::BpfProgram;
 
-use super::forks::forking;
 use crate::error::StartError;
+use crate::internal::fork_lock::forking;
 use crate::linux::kernel::ptrace::{self, Status, Until};
 use crate::linux::kernel::{Error, Tid, arch, sys};
 use crate::program::Program;
@@ -129,17 +130,7 @@ pub(crate) fn launch(program: &Program, filter: BpfProgram) -> Result<Launched, 
             .map(|_| NETWORKED_DESCRIPTORS)
             .or_else(raise_descriptor_limit),
     };
-    let _guard = forking();
-    // SAFETY: the child calls only `become_program`, which is async-signal-safe (see there) and
-    // never returns, so no lock that another thread held at the fork is ever taken, and no
-    // destructor of this process runs twice.
-    let tid = match unsafe { libc::fork() } {
-        -1 => return Err(StartError::Io(io::Error::last_os_error())),
-        0 => unsafe { become_program(&prepared) },
-        tid => tid,
-    };
-    drop(theirs);
-
+    let tid = forking(|| fork(&prepared, &mut ours, theirs))?;
     if let Err(error) = ptrace::seize(tid) {
         // The child reads end-of-file and ends; if it does not, SIGKILL ends it.
         drop(ours);
@@ -152,6 +143,27 @@ pub(crate) fn launch(program: &Program, filter: BpfProgram) -> Result<Launched, 
         Err(error) => {
             sys::kill(tid, libc::SIGKILL);
             ptrace::wait_for_end(tid);
+            Err(error)
+        }
+    }
+}
+
+/// Creates the child, and waits until it has closed the descriptors of this process.
+fn fork(prepared: &Prepared, ours: &mut UnixStream, theirs: UnixStream) -> io::Result<Tid> {
+    // SAFETY: the child calls only `become_program`, which is async-signal-safe (see there) and
+    // never returns, so no lock that another thread held at the fork is ever taken, and no
+    // destructor of this process runs twice.
+    let tid = match unsafe { libc::fork() } {
+        -1 => return Err(io::Error::last_os_error()),
+        0 => unsafe { become_program(prepared) },
+        tid => tid,
+    };
+    drop(theirs);
+    match read_report(ours) {
+        Ok((READY, _)) => Ok(tid),
+        Ok((_, error)) | Err(error) => {
+            sys::kill(tid, libc::SIGKILL);
+            ptrace::wait(tid);
             Err(error)
         }
     }
@@ -185,14 +197,7 @@ fn start_attached(
         let _gone = ptrace::deliver(tid, Until::Trap, signal);
     }
     // It ended before it ran anything: the step that failed and the error number are in the socket.
-    let mut report = [0; 5];
-    let step = match ours.read_exact(&mut report) {
-        Ok(()) => report[0],
-        Err(error) => return Err(StartError::Io(error)),
-    };
-    let error = io::Error::from_raw_os_error(i32::from_ne_bytes([
-        report[1], report[2], report[3], report[4],
-    ]));
+    let (step, error) = read_report(ours)?;
     Err(match step {
         STEP_FILTER => StartError::Forbidden { request: "seccomp", error },
         STEP_DIRECTORY => StartError::Directory { error },
@@ -201,10 +206,20 @@ fn start_attached(
     })
 }
 
+/// The step that the child has reached, and its error.
+fn read_report(ours: &mut UnixStream) -> io::Result<(u8, io::Error)> {
+    let mut report = [0; 5];
+    ours.read_exact(&mut report)?;
+    let [step, error @ ..] = report;
+    Ok((step, io::Error::from_raw_os_error(i32::from_ne_bytes(error))))
+}
+
 const STEP_SET_UP: u8 = 0;
 const STEP_DIRECTORY: u8 = 1;
 const STEP_FILTER: u8 = 2;
 const STEP_EXEC: u8 = 3;
+/// The only report that is not a failure.
+const READY: u8 = 4;
 
 /// The shell that runs a file which the kernel can't execute.
 const SHELL: &std::ffi::CStr = c"/bin/sh";
@@ -255,6 +270,8 @@ unsafe fn become_program(prepared: &Prepared) -> ! {
             fail(prepared, STEP_SET_UP);
         }
         libc::fcntl(SOCKET, libc::F_SETFD, libc::FD_CLOEXEC);
+        let report = [READY, 0, 0, 0, 0];
+        libc::write(SOCKET, report.as_ptr().cast(), report.len());
         let mut byte = 0_u8;
         if libc::read(SOCKET, (&raw mut byte).cast(), 1) != 1 {
             libc::_exit(127);

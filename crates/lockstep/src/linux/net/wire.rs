@@ -17,8 +17,8 @@ use nix::libc;
 use nix::sys::resource::{Resource, getrlimit};
 use nix::sys::stat::fstat;
 
+pub(super) use crate::internal::fork_lock::await_forks;
 use crate::linux::kernel::{Tid, sockets};
-pub(super) use crate::linux::loader::forks::await_forks;
 use crate::linux::loader::forks::close_everywhere;
 use crate::net::ConnectionId;
 
