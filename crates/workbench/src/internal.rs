@@ -1,9 +1,10 @@
 //! Items for the `glomers` program. Any version may change them.
 
-pub use crate::plan::cases::{CaseReport, CaseRequest, CaseResult, Fate};
+pub use crate::plan::cases::{CaseRequest, CaseResult, Fate};
 pub use crate::plan::cluster_file::accepted::Accepted;
 pub use crate::plan::cluster_file::definition::CASE;
 pub use crate::plan::service::{Survey, TestRule};
+pub use crate::plan::suite::{CaseReport, CaseStatus, Message, SuiteEnd, SuiteReport};
 pub use crate::run::account::{Account, CommandTally};
 pub use crate::run::nemeses::script::length::fit_time_limit;
 pub use crate::run::servers::command::TERMINATE;
@@ -30,6 +31,11 @@ pub use crate::verdict::results::{Entry, render};
 /// Whether the text of the plan's cluster file has credentials in a key `env`.
 pub fn has_secrets(plan: &crate::plan::Plan) -> bool {
     plan.cluster.as_ref().is_some_and(|file| crate::run::servers::has_secrets(file, &plan.nodes))
+}
+
+/// Whether the plan is from a version that did not yet follow a challenge's run with a search.
+pub fn predates_challenge_searches(plan: &crate::plan::Plan) -> bool {
+    !plan.has(crate::plan::Behavior::CHALLENGE_SEARCHES)
 }
 
 /// The [work](glomers_world::internal::work) that the programs of a run have done.

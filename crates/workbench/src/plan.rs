@@ -18,10 +18,12 @@ pub mod expectation;
 mod fault_script;
 pub(crate) mod hosts;
 mod operations;
+mod revision;
 mod schedule;
 pub(crate) mod service;
 pub mod settings;
 pub mod span;
+pub(crate) mod suite;
 mod workload_file;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,6 +45,7 @@ pub use self::fault_script::FaultScript;
 pub use self::hosts::HostKind;
 pub(crate) use self::hosts::{Kind, OperatorCommand, PlannedHost};
 pub use self::operations::PlannedOperation;
+pub(crate) use self::revision::Behavior;
 pub use self::schedule::{PlannedDelay, Schedule};
 use self::service::{Survey, TestRule};
 use self::settings::Settings;
@@ -247,31 +250,8 @@ pub struct Reseed {
 }
 
 impl Plan {
-    /// The revision of new plans.
-    ///
-    /// - 0: nodes start [simultaneously](Startup::Simultaneous), and the default message limit is
-    ///   300,000.
-    /// - 1: starts are [staggered](Startup::Staggered), client requests to a restarted node wait
-    ///   until it is initialized, and the default message limit scales with the cluster. `g-set`
-    ///   marks its final reads, so each of them is checked, and `kafka`'s clients poll once at the
-    ///   end even if no offset is known.
-    /// - 2: each program has a [private machine](MachineModel::Private), on which syncs take time,
-    ///   and the first polls after a timeout don't.
-    /// - 3: the same rules. It marks the plans that were recorded after virtual time was corrected
-    ///   to match Linux; see [`Plan::predates_corrections`].
-    /// - 4: random resets and pauses may wait for a reply, the adversary has more tactics, and
-    ///   `fail_fast` notices more violations.
-    /// - 5: a kill also holds down a host that is waiting for its restart, and the history of a
-    ///   reset names the test and the clients too. Faults heal one by one at the time limit, and
-    ///   the final operations have their own random stream, so a replay has the same trace.
-    ///   `liveness` also ends a script, and a random kill may wait for a call. The adversary slows
-    ///   links gradually, and a quiet end of `lin-kv` reads every key. It also marks the plans
-    ///   whose power failures keep changes of names in their order.
-    /// - 6: successive reads of a fine clock differ, Python finds all its bytecode, a long wait
-    ///   holds its files open, and the credentials of a cluster file are masked in all output.
-    ///   A host that keeps crashing during a planned outage restarts less and less often. A
-    ///   test program is judged case by case.
-    pub const REVISION: u32 = 6;
+    /// The revision of new plans. It increases with each change that would alter a stored replay.
+    pub const REVISION: u32 = revision::LATEST;
 
     /// The default plan of `glomers test -w <workload>`: five nodes with one client each, and five
     /// operations per second for a minute.
@@ -320,10 +300,12 @@ impl Plan {
     /// The options of the world that runs this plan.
     pub fn world_options(&self, clock: ClockKind) -> WorldOptions {
         let defaults = Limits::default();
-        let (startup, default_message_limit) = match self.revision {
-            0 => (Startup::Simultaneous, defaults.messages_per_s),
-            _ => (Startup::Staggered, None),
+        let startup = match self.has(Behavior::STAGGERED_STARTS) {
+            true => Startup::Staggered,
+            false => Startup::Simultaneous,
         };
+        let default_message_limit =
+            defaults.messages_per_s.filter(|_| !self.has(Behavior::SCALED_MESSAGE_LIMIT));
         WorldOptions {
             startup,
             limits: Limits {
@@ -342,7 +324,7 @@ impl Plan {
     /// The machine on which each program runs under virtual time.
     pub fn machine_model(&self) -> MachineModel {
         match &self.cluster {
-            _ if self.revision < 2 => MachineModel::Shared,
+            _ if !self.has(Behavior::PRIVATE_MACHINES) => MachineModel::Shared,
             Some(file) => file.machine_model(),
             None => MachineModel::Private,
         }
@@ -353,7 +335,8 @@ impl Plan {
     pub fn predates_corrections(&self) -> bool {
         let cuts_power =
             matches!(self.nemesis_kill_storage, KillStorage::UnsyncedLost | KillStorage::Torn);
-        self.revision < if cuts_power { 5 } else { 3 }
+        !self.has(Behavior::CORRECTED_VIRTUAL_TIME)
+            || cuts_power && !self.has(Behavior::CORRECTED_POWER_FAILURES)
     }
 
     /// How the delays of messages between nodes are chosen, from the first operation on.

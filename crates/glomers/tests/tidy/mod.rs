@@ -4,6 +4,7 @@ mod builds;
 mod hidden;
 mod journal;
 mod modules;
+mod revisions;
 mod style;
 mod wording;
 

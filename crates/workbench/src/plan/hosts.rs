@@ -8,6 +8,7 @@ use glomers_world::client_name;
 use super::Plan;
 use super::cluster_file::definition::{Definition, Faults, TestOptions};
 use super::cluster_file::{ClusterFile, TEST};
+use super::revision::Behavior;
 
 /// A row of [`Plan::hosts`].
 #[derive(Debug, Clone)]
@@ -164,7 +165,7 @@ impl Plan {
 
     /// Whether its test is judged case by case.
     pub(crate) fn has_cases(&self) -> bool {
-        glomers_world::HAS_SUPERVISOR && self.revision >= 6
+        glomers_world::HAS_SUPERVISOR && self.has(Behavior::TEST_CASES)
     }
 
     pub(crate) fn test_options(&self) -> TestOptions {

@@ -34,7 +34,7 @@ use self::membership::Changes;
 use self::startup::Startups;
 use super::account::{Logs, Restart};
 use super::servers::{Servers, require_own_directory};
-use crate::plan::{Kind, Plan};
+use crate::plan::{Behavior, Kind, Plan};
 use crate::text::{QUOTE_CHARS, excerpt};
 use crate::workloads::SetUp;
 use crate::workloads::clients::{
@@ -336,9 +336,10 @@ impl Cluster {
     /// as the plan says. Returns false if it would have stayed down anyway.
     pub(crate) fn kill(&mut self, world: &mut World, node: usize) -> bool {
         self.remember_process(world, node);
+        let cancels_restart = Behavior::KILLS_CANCEL_RESTARTS.is_in(self.revision);
         match (self.running_host(world, node), self.hosts[node].state) {
             (Some(host), _) => world.kill(host),
-            (None, State::RestartAt(_)) if self.revision >= 5 => {}
+            (None, State::RestartAt(_)) if cancels_restart => {}
             (None, _) => return false,
         }
         let Host { state, disk, storage, storage_random, .. } = &mut self.hosts[node];

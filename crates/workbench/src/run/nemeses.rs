@@ -51,7 +51,7 @@ use self::adversary::{Adversary, Order};
 pub(crate) use self::connection::ConnectionFault;
 pub(crate) use self::description::Targets;
 pub use self::description::describe;
-use self::episodes::Director;
+use self::episodes::EpisodeRunner;
 pub(crate) use self::fault::Fault;
 use self::fault::Injection;
 pub(crate) use self::host_actions::NO_EFFECT;
@@ -69,7 +69,7 @@ use super::cluster::{Cluster, NodeKind};
 use crate::plan::episodes::Outcome;
 use crate::plan::settings::{Setting, Settings};
 use crate::plan::span::Span;
-use crate::plan::{FaultScript, Plan};
+use crate::plan::{Behavior, FaultScript, Plan};
 use crate::workloads::generator::{Aim, Calm};
 
 /// The definition of a random fault.
@@ -205,8 +205,8 @@ pub(crate) struct Nemesis {
     schedules: Vec<Schedule>,
     script: ScriptRun,
     adversary: Option<Adversary>,
-    director: Option<Director>,
-    /// What became of the episodes, once the director has stopped.
+    episode_runner: Option<EpisodeRunner>,
+    /// What became of the episodes, once their runner has stopped.
     pub(crate) episodes: Vec<Outcome>,
     /// When the last fault was healed, while the operations go on.
     healed_at: Option<Time>,
@@ -248,25 +248,25 @@ impl Nemesis {
             .filter_map(|definition| Schedule::new(definition, plan, world, nodes))
             .collect();
         let script = ScriptRun::start(plan.faults().to_vec(), world);
-        let ends_script = plan.revision >= 5 && plan.operations.is_none();
+        let ends_script = plan.has(Behavior::LIVENESS_ENDS_SCRIPT) && plan.operations.is_none();
         let calm_at = (!plan.liveness.is_zero())
             .then(|| Time::ZERO + plan.time_limit.saturating_sub(plan.liveness));
         let heal_at = calm_at.filter(|_| ends_script || !plan.nemesis.is_empty());
-        let director = Director::start(plan, world);
-        let adversary = (plan.has_fault(ADVERSARY) && director.is_none())
+        let episode_runner = EpisodeRunner::start(plan, world);
+        let adversary = (plan.has_fault(ADVERSARY) && episode_runner.is_none())
             .then(|| Adversary::start(plan, world));
         Self {
             schedules,
             script,
             adversary,
-            director,
+            episode_runner,
             operator: Operator::of(plan),
             stalls: Stalls::new(plan),
             mean_pause: plan.nemesis_interval,
             heal_at,
             calm_at,
             ends_script,
-            time_limit: (plan.revision >= 5).then(|| Time::ZERO + plan.time_limit),
+            time_limit: plan.has(Behavior::ORDERED_HEALING).then(|| Time::ZERO + plan.time_limit),
             is_replay: plan.operations.is_some(),
             ..Self::default()
         }
@@ -278,7 +278,7 @@ impl Nemesis {
         of_schedules
             .chain(self.script.due())
             .chain(self.adversary.as_ref().map(Adversary::due))
-            .chain(self.director.as_ref().map(|director| director.due))
+            .chain(self.episode_runner.as_ref().map(|runner| runner.due))
             .chain(self.operator.as_ref().map(|operator| operator.due))
             .chain(self.overdue_command().map(|(_, at)| at))
             .chain(self.heal_at)
@@ -290,13 +290,13 @@ impl Nemesis {
     pub(crate) fn aim(&self, plan: &Plan) -> Option<Aim> {
         let attack =
             self.adversary.as_ref().filter(|_| plan.load.is_aimed).and_then(Adversary::aim);
-        let attack = attack.or_else(|| self.director.as_ref()?.aim());
+        let attack = attack.or_else(|| self.episode_runner.as_ref()?.aim());
         attack.or_else(|| plan.load.is_contended.then(|| self.aim_at_stall(&plan.nodes))?)
     }
 
     /// The planned period without faults that the run is in.
     pub(crate) fn calm(&self) -> Option<Calm> {
-        let since = self.healed_at.or_else(|| self.director.as_ref()?.calm_since())?;
+        let since = self.healed_at.or_else(|| self.episode_runner.as_ref()?.calm_since())?;
         self.active.is_empty().then_some(Calm { since, is_final: self.healed_at.is_some() })
     }
 
@@ -313,8 +313,8 @@ impl Nemesis {
     /// Records that an operation has succeeded at a node.
     pub(crate) fn observe_success(&mut self, now: Time, node: &NodeId, operation: &Operation) {
         self.operator.iter_mut().for_each(|operator| operator.last_success = now);
-        if let Some(director) = &mut self.director {
-            director.observe_success(now, node, operation);
+        if let Some(runner) = &mut self.episode_runner {
+            runner.observe_success(now, node, operation);
         }
         if let Some(adversary) = &mut self.adversary {
             adversary.observe_success(now, operation.f != "read");
@@ -414,7 +414,7 @@ impl Nemesis {
     /// Stops all that chooses faults, apart from the script.
     fn stop_choosing(&mut self) {
         (self.schedules, self.adversary, self.operator) = (Vec::new(), None, None);
-        self.episodes.extend(self.director.take().into_iter().flat_map(|it| it.outcomes));
+        self.episodes.extend(self.episode_runner.take().into_iter().flat_map(|it| it.outcomes));
         self.stop_stalling();
     }
 
@@ -431,11 +431,11 @@ impl Nemesis {
     /// statement.
     fn obey_adversary(&mut self, now: Time, context: &mut FaultContext<'_>) -> Option<Step> {
         let next_id = InjectionId(self.record.len());
-        let order = match &mut self.director {
-            Some(director) => director.next(now, next_id, context),
+        let order = match &mut self.episode_runner {
+            Some(runner) => runner.next(now, next_id, context),
             None => self.adversary.as_mut()?.next(now, next_id, context),
         };
-        if self.director.as_ref().is_some_and(|director| director.is_finished) {
+        if self.episode_runner.as_ref().is_some_and(|runner| runner.is_finished) {
             self.stop_choosing();
             self.healed_at = Some(now);
         }

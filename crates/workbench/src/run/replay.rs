@@ -264,11 +264,8 @@ impl Replay {
     /// The same replay with the latest revision that has its rules, to be recorded again.
     #[must_use]
     pub fn with_latest_revision(self) -> Self {
-        if self.plan.revision == 2 {
-            Self { plan: self.plan.with_revision(3), ..self }
-        } else {
-            self
-        }
+        let revision = self.plan.latest_equivalent_revision();
+        Self { plan: self.plan.with_revision(revision), ..self }
     }
 
     /// The text of the replay, with `comment` above it.

@@ -30,8 +30,8 @@ use super::lateness::Lateness;
 use super::nemeses::{self, Nemesis};
 use super::requests::RequestLog;
 use super::test_host::TestHost;
-use crate::plan::Plan;
 use crate::plan::service::TestRule;
+use crate::plan::{Behavior, Plan};
 use crate::workloads::Workload;
 use crate::workloads::clients::{DEFAULT_TIMEOUT, is_timeout};
 use crate::workloads::generator::{
@@ -306,7 +306,7 @@ impl<'a> Runner<'a> {
     fn finish(&mut self) -> Result<(), Stop> {
         let Some(mut generator) = self.workload.final_generator.take() else { return Ok(()) };
         // Late messages could fail the final reads of a correct node.
-        if self.plan.revision >= 6 {
+        if self.plan.has(Behavior::BOUNDED_FINAL_LATENCY) {
             end_long_tail(&mut self.world);
         }
         self.observer.event(&Event::Recovering { pause: self.plan.recovery });
@@ -316,7 +316,7 @@ impl<'a> Runner<'a> {
             self.turn(self.in_world(end))?;
         }
         // A replay has not used the stream of the other operations.
-        if self.plan.revision >= 5 {
+        if self.plan.has(Behavior::FINAL_RANDOM_STREAM) {
             self.clients.random = Random::derive(self.plan.seed, "final operations");
         }
         self.requests.iter_mut().for_each(RequestLog::stop);
@@ -350,9 +350,9 @@ impl<'a> Runner<'a> {
         if is_spent || self.stop_at.is_some_and(|at| at <= self.elapsed()) {
             return Err(Stop::Early(Ending::Interrupted { signal: 0 }));
         }
-        let has_failed = match self.plan.revision {
-            ..4 => self.plan.fail_fast && self.observer.has_failed(),
-            _ => self.failing_at.is_some_and(|at| at <= self.world.now()),
+        let has_failed = match self.plan.has(Behavior::DEFERRED_FAIL_FAST) {
+            true => self.failing_at.is_some_and(|at| at <= self.world.now()),
+            false => self.plan.fail_fast && self.observer.has_failed(),
         };
         if let Some(ending) = self.early_ending().or(has_failed.then_some(Ending::FailedFast)) {
             return self.stop(ending);
@@ -379,7 +379,10 @@ impl<'a> Runner<'a> {
             }
             self.clients.free.give_back(thread);
         }
-        if self.plan.revision >= 4 && self.plan.fail_fast && self.observer.has_failed() {
+        if self.plan.has(Behavior::DEFERRED_FAIL_FAST)
+            && self.plan.fail_fast
+            && self.observer.has_failed()
+        {
             self.failing_at.get_or_insert(self.world.now() + nemeses::REACTION_TIME);
         }
         self.observer.turn(&self.world, self.elapsed());
@@ -462,7 +465,11 @@ impl<'a> Runner<'a> {
         while let Some(step) = self.nemesis.stop(self.elapsed(), &mut self.world, &mut self.cluster)
         {
             // A replay records the end of each fault before it ends the next.
-            if self.plan.revision >= 5 { self.record_step(step)? } else { unrecorded.push(step) }
+            if self.plan.has(Behavior::ORDERED_HEALING) {
+                self.record_step(step)?;
+            } else {
+                unrecorded.push(step);
+            }
         }
         unrecorded.into_iter().try_for_each(|step| self.record_step(step))
     }

@@ -11,7 +11,7 @@ use super::host::State;
 use super::{Cluster, Hosting};
 use crate::plan::cluster_file::TEST;
 use crate::plan::cluster_file::definition::SETUP;
-use crate::plan::{Kind, Plan};
+use crate::plan::{Behavior, Kind, Plan};
 use crate::run::servers::Servers;
 
 /// The random faults that can choose the test or a client. They affect only its links.
@@ -49,7 +49,9 @@ impl Cluster {
         servers.has_deploys = has_deploys;
         let mut options = TcpOptions::new(servers.hosts.clone());
         options.exempts_clients = plan.drivers().is_empty();
-        if let Some(preferred) = servers.localhost().filter(|_| plan.revision >= 5) {
+        if let Some(preferred) =
+            servers.localhost().filter(|_| plan.has(Behavior::FORWARDED_LOCALHOST))
+        {
             (options.test, options.localhost) = (Some(TEST.into()), preferred.to_vec());
         }
         world.enable_tcp(options);

@@ -18,7 +18,7 @@ use super::fault::Fault;
 use super::{
     AIMED_AT_COMMANDS, FaultContext, Generated, OPERATOR, REACTION_TIME, kill, pause, reset,
 };
-use crate::plan::Plan;
+use crate::plan::{Behavior, Plan};
 
 /// How long a fault waits for its moment before it happens anyway.
 const LONGEST_WAIT: Duration = Duration::from_secs(1);
@@ -80,7 +80,8 @@ impl Ambush {
         } else if name == kill::DEFINITION.name {
             plan.machine_model().is_private()
         } else {
-            plan.revision >= 4 && (is_reset || name == pause::DEFINITION.name)
+            plan.has(Behavior::AIMED_RESETS_AND_PAUSES)
+                && (is_reset || name == pause::DEFINITION.name)
         };
         waits.then(|| Self {
             random: world.random(&format!("nemesis {name} moment")),
@@ -88,7 +89,7 @@ impl Ambush {
             to_nodes: 0,
             to_clients: 0,
             waiting: None,
-            awaits_calls: HAS_SUPERVISOR && plan.revision >= 5,
+            awaits_calls: HAS_SUPERVISOR && plan.has(Behavior::KILLS_AT_CALLS),
             is_crash_test: plan.load.is_crash_test,
             awaits_races: plan.load.is_crash_test && plan.stalls_threads,
         })

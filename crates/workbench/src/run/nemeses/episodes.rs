@@ -4,10 +4,10 @@
 //! as soon as the cluster serves again. Like the adversary, it issues ordinary faults, at most one
 //! per nanosecond, so the run is recorded as a script.
 //!
-//! - `steps`: what an episode consists of; `lookout`: waits for its point.
+//! - `steps`: what an episode consists of; `watcher`: waits for its point.
 
-mod lookout;
 mod steps;
+mod watcher;
 
 use std::cell::RefCell;
 use std::collections::{BTreeSet, VecDeque};
@@ -20,8 +20,8 @@ use glomers_protocol::NodeId;
 use glomers_world::internal::stalls::Search;
 use glomers_world::{HAS_SUPERVISOR, World};
 
-use self::lookout::Lookout;
-use self::steps::{Cast, Progress, Step, WRITES};
+use self::steps::{Participants, Progress, Step, WRITES};
+use self::watcher::PointWatcher;
 use super::adversary::Order;
 use super::adversary::traffic::Traffic;
 use super::ambush::{LONGEST_STALL, MARGIN};
@@ -38,7 +38,7 @@ const CALM_TIMEOUTS: u32 = 3;
 /// The fraction of the attacked commands that run on a follower.
 const ON_FOLLOWER: f64 = 1.0 / 3.0;
 
-pub(super) struct Director {
+pub(super) struct EpisodeRunner {
     episodes: Episodes,
     /// One for each episode that has begun.
     pub(super) outcomes: Vec<Outcome>,
@@ -47,8 +47,8 @@ pub(super) struct Director {
     has_tcp: bool,
     traffic: Rc<RefCell<Traffic>>,
     random: Random,
-    lookout: Lookout,
-    cast: Cast,
+    watcher: PointWatcher,
+    participants: Participants,
     steps: VecDeque<Step>,
     /// The orders of the current step that are left.
     orders: VecDeque<Order>,
@@ -75,7 +75,7 @@ struct Wait {
     missing_writes: u32,
 }
 
-impl Director {
+impl EpisodeRunner {
     /// `None` if the plan has no episodes.
     pub(super) fn start(plan: &Plan, world: &mut World) -> Option<Self> {
         let endpoints = (HAS_SUPERVISOR && !plan.episodes.is_empty()).then(|| plan.endpoints())?;
@@ -87,8 +87,8 @@ impl Director {
             has_tcp: plan.has_tcp(),
             traffic: Traffic::watch(plan, world, Duration::MAX),
             random: Random::derive(plan.seed, "nemesis episodes"),
-            lookout: Lookout::new(&plan.nodes, world),
-            cast: Cast::default(),
+            watcher: PointWatcher::new(&plan.nodes, world),
+            participants: Participants::default(),
             steps: [Step::Await(Progress::Service)].into(),
             orders: VecDeque::new(),
             wait: None,
@@ -110,7 +110,7 @@ impl Director {
         context: &mut FaultContext<'_>,
     ) -> Option<Order> {
         self.traffic.borrow_mut().take_signals();
-        if let Some(host) = self.lookout.poll(now, context.world) {
+        if let Some(host) = self.watcher.poll(now, context.world) {
             self.observe_event(now, host);
         }
         let is_over = |(name, host): &mut (String, _)| !context.cluster.is_executing(host, name);
@@ -156,12 +156,12 @@ impl Director {
 
     /// The hosts that should stall before a call, and the search for it.
     pub(super) fn awaited_stalls(&self) -> Option<(&[NodeId], Search)> {
-        self.lookout.search()
+        self.watcher.search()
     }
 
     /// If it was waiting for this stall, how long after its start the strike is due.
     pub(super) fn observe_stall(&mut self, now: Time, host: &NodeId) -> Option<Duration> {
-        self.lookout.search()?;
+        self.watcher.search()?;
         let delay = if self.episode().has_stall { LONGEST_STALL } else { MARGIN };
         self.reach(host, now + delay);
         Some(delay)
@@ -170,7 +170,7 @@ impl Director {
     /// The load that the current step needs.
     pub(super) fn aim(&self) -> Option<Aim> {
         self.wait.as_ref().filter(|wait| matches!(wait.progress, Progress::Backlog(_)))?;
-        let present = self.cast.hosts.iter().find(|host| !self.is_away(host));
+        let present = self.participants.hosts.iter().find(|host| !self.is_away(host));
         let node = self.endpoints.iter().position(|it| Some(it) == present).unwrap_or(0);
         Some(Aim { node, wanted: Some(Wanted::Backlog) })
     }
@@ -215,13 +215,14 @@ impl Director {
             return;
         }
         self.random.shuffle(&mut followers);
-        self.cast = Cast::new(&episode.recovery, self.nodes[leader].clone(), followers);
+        self.participants =
+            Participants::new(&episode.recovery, self.nodes[leader].clone(), followers);
         if let (Recovery::Command(_), Some(strike)) = (&episode.recovery, episode.strike)
             && (strike == Strike::KillWithLeader || self.random.chance(ON_FOLLOWER))
         {
-            self.cast.hosts.swap(0, 1);
+            self.participants.hosts.swap(0, 1);
         }
-        self.steps = self.cast.opening(episode).into();
+        self.steps = self.participants.steps_to_strike(episode).into();
     }
 
     fn execute(&mut self, step: Step, now: Time, next_id: InjectionId) {
@@ -246,7 +247,7 @@ impl Director {
                 self.command = Some((command.clone(), node.clone()));
                 self.order(Fault::Run { command, node });
             }
-            Step::Watch(hosts) => self.lookout.begin(&self.episode().clone(), hosts, &self.nodes),
+            Step::Watch(hosts) => self.watcher.begin(&self.episode().clone(), hosts, &self.nodes),
             Step::Await(Progress::Backlog(0)) => {}
             Step::Await(progress) => {
                 let (missing_writes, timeouts) = match progress {
@@ -261,9 +262,9 @@ impl Director {
             Step::Sleep(length) => self.due = now + length,
             Step::Strike => {
                 let is_at_end = self.episode().point.is_none();
-                self.outcome().events = self.lookout.end();
+                self.outcome().events = self.watcher.end();
                 self.outcome().is_reached.get_or_insert(is_at_end);
-                self.steps = self.cast.closing(self.episode()).into();
+                self.steps = self.participants.steps_from_strike(self.episode()).into();
             }
         }
     }
@@ -295,14 +296,14 @@ impl Director {
         let has_stall = self.episode().has_stall;
         self.reach(&host, now + if has_stall { LONGEST_STALL } else { REACTION_TIME });
         if has_stall {
-            self.lookout.await_stall(host, Search::Changes { skip: 0 });
+            self.watcher.await_stall(host, Search::Changes { skip: 0 });
         }
     }
 
     /// Skips the rest of the recovery, because a host has reached the point.
     fn reach(&mut self, host: &NodeId, strike_at: Time) {
-        self.lookout.end();
-        self.cast.focus(host);
+        self.watcher.end();
+        self.participants.set_subject(host);
         self.outcome().is_reached = Some(true);
         (self.steps, self.wait, self.due) = ([Step::Strike].into(), None, strike_at);
     }

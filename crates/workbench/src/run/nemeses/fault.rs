@@ -20,6 +20,7 @@ use super::host_actions::{
 use super::links::BadLinks;
 use super::rules::{Label, NthMessage, Observed, OneMessage};
 use super::{FaultContext, Step, command_entry};
+use crate::plan::Behavior;
 use crate::plan::span::Span;
 use crate::run::account::Effect;
 use crate::run::cluster::DiskFault;
@@ -217,9 +218,10 @@ impl Fault {
                 let connections = count(reset_count as u64, "connection");
                 let label = Label(format!("a reset ends {connections} of {}", listed(nodes)));
                 let cluster = &context.cluster;
-                let named = nodes
-                    .iter()
-                    .filter(|it| cluster.revision >= 5 || cluster.index_of(it).is_some());
+                let named = nodes.iter().filter(|it| {
+                    Behavior::RESETS_LIST_ALL_HOSTS.is_in(cluster.revision)
+                        || cluster.index_of(it).is_some()
+                });
                 let result =
                     named.map(|node| (Value::from(node.as_str()), Value::keyword("reset")));
                 (Some(Box::new(label)), Value::Map(result.collect()))

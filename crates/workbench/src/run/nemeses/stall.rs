@@ -13,11 +13,11 @@ use glomers_world::HostIndex;
 use glomers_world::internal::stalls::{Point, Search, Site, Stall, StallId, Stalling};
 
 use super::ambush::{Ambush, MARGIN};
-use super::episodes::Director;
+use super::episodes::EpisodeRunner;
 use super::fault::{Fault, Injection};
 use super::script::{Start, Statement};
 use super::{Definition, FaultContext, Nemesis, REACTION_TIME, Step, kill};
-use crate::plan::{HostKind, Plan};
+use crate::plan::{Behavior, HostKind, Plan};
 use crate::run::CheckedPlan;
 use crate::run::account::Omission;
 use crate::workloads::generator::Aim;
@@ -86,7 +86,7 @@ pub(crate) fn stalling(plan: &CheckedPlan) -> Stalling {
         Stalling::Anywhere
     } else if sites.count() > 0
         || !plan.episodes.is_empty()
-        || plan.revision >= 5 && plan.has_fault(kill::DEFINITION.name)
+        || plan.has(Behavior::KILLS_AT_CALLS) && plan.has_fault(kill::DEFINITION.name)
     {
         Stalling::AtCalls
     } else {
@@ -182,7 +182,7 @@ impl Nemesis {
         if let (Search::Races, Some(random)) = (search, &mut self.stalls.random) {
             return random.next_length();
         }
-        let of_episode = self.director.as_mut().and_then(|it| it.observe_stall(now, node));
+        let of_episode = self.episode_runner.as_mut().and_then(|it| it.observe_stall(now, node));
         let mut longest = of_episode.unwrap_or(MARGIN);
         for schedule in &mut self.schedules {
             if let Some(delay) = schedule.ambush.as_mut().and_then(Ambush::observe_stall) {
@@ -219,7 +219,8 @@ impl Nemesis {
     pub(super) fn update_searches(&mut self, now: Time, context: &mut FaultContext<'_>) {
         let racing = self.stalls.random.as_mut().map_or(&[][..], |it| it.targets(now, context));
         let doomed = self.schedules.iter().filter_map(|it| it.ambush.as_ref()?.awaited_stalls());
-        let doomed = doomed.chain(self.director.as_ref().and_then(Director::awaited_stalls));
+        let doomed =
+            doomed.chain(self.episode_runner.as_ref().and_then(EpisodeRunner::awaited_stalls));
         let wanted = (racing.iter().map(|node| (node, Search::Races)))
             .chain(doomed.flat_map(|(nodes, search)| nodes.iter().map(move |node| (node, search))));
         let mut wanted: BTreeMap<HostIndex, Search> = wanted

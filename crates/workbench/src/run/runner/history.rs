@@ -6,6 +6,7 @@ use glomers_check::Operation;
 use glomers_node::Time;
 
 use super::Runner;
+use crate::plan::Behavior;
 use crate::run::nemeses::Step;
 use crate::run::{Event, RunError, operation_record};
 
@@ -39,7 +40,7 @@ impl Runner<'_> {
         operation.index = self.next_index;
         operation.time_ns = self.elapsed().as_ns();
         self.next_index += 1;
-        if let Some(test) = self.test.as_mut().filter(|_| self.plan.revision >= 5) {
+        if let Some(test) = self.test.as_mut().filter(|_| self.plan.has(Behavior::TEST_EVIDENCE)) {
             let is_calm = self.nemesis.is_idle_for(Duration::ZERO, Time::MAX);
             test.observe(&mut self.world, operation, is_calm);
         }

@@ -8,7 +8,7 @@ use glomers_world::internal::neighbors::Neighbors;
 use glomers_world::internal::surroundings;
 
 use super::{Runner, Stop};
-use crate::plan::Kind;
+use crate::plan::{Behavior, Kind};
 use crate::run::cluster::INIT_TIMEOUT;
 use crate::run::ending::Ending;
 use crate::run::event::Event;
@@ -25,7 +25,7 @@ impl Runner<'_> {
         self.world.add_services_with(self.plan.has_stalest_reads);
         self.world.set_machine_model(self.plan.machine_model());
         let surroundings = surroundings(&mut self.world);
-        surroundings.is_refined = self.plan.revision >= 6;
+        surroundings.is_refined = self.plan.has(Behavior::REFINED_PROGRAMS);
         surroundings.neighbors = Some(Neighbors::default());
         self.world.set_stalling(stalling(&self.plan));
         if let Some(date) = self.plan.date {

@@ -12,7 +12,7 @@ use glomers_world::{Latency, LatencyDistribution, LinkOrder};
 use super::limits::{Limits, Swarm};
 use super::promise::{has_targets, is_consensus};
 use crate::plan::span::Span;
-use crate::plan::{FaultScript, HostKind, KillStorage, Plan, numbered_nodes};
+use crate::plan::{Behavior, FaultScript, HostKind, KillStorage, Plan, numbered_nodes};
 use crate::run::nemeses::{ADVERSARY, STALL};
 use crate::{text, workloads};
 
@@ -180,7 +180,9 @@ fn vary_latency(plan: &mut Plan, random: &mut Random, long_tail: &mut Random) ->
 
 /// Extends a run by a period without faults, in which the nodes must serve requests again.
 fn add_calm_period(plan: &mut Plan) {
-    if let Some(script) = plan.nemesis_script.as_mut().filter(|_| plan.revision < 5) {
+    if !plan.has(Behavior::LIVENESS_ENDS_SCRIPT)
+        && let Some(script) = &mut plan.nemesis_script
+    {
         *script =
             FaultScript::new(format!("{}\nat {} heal\n", script.text(), Span(plan.time_limit)));
     }

@@ -1,6 +1,7 @@
 //! g-set: a grow-only set. In the end every node must return every value.
 
 use super::adds_and_reads::{self, AddAndRead};
+use crate::plan::Behavior;
 use crate::workloads::prelude::*;
 
 pub(crate) const DEFINITION: Definition = Definition {
@@ -48,9 +49,9 @@ fn build(plan: &Plan) -> Workload {
         Value::from(count - 1)
     };
     let client = AddAndRead { add: &ADD, read: &READ };
-    // Maelstrom does not mark these reads as final, so it checks only the very last one. Stored
-    // plans of revision 0 replay with unmarked reads too.
+    // Maelstrom does not mark these reads as final, so it checks only the very last one.
     let read = OperationRequest::new(0, "read", ());
-    let reads = EachThread::new(if plan.revision > 0 { read.with("final?", true) } else { read });
+    let is_marked = plan.has(Behavior::MARKED_FINAL_READS);
+    let reads = EachThread::new(if is_marked { read.with("final?", true) } else { read });
     Workload::new(repeat(adds_and_reads::values("add", elements)), client).ending_with(reads)
 }

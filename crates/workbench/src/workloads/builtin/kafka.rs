@@ -130,7 +130,6 @@ fn build(plan: &Plan) -> Workload {
     // consumed messages that no client has seen, and only reading the whole logs shows whether they
     // exist.
     let ends_as_group = has_group && max_length == 1 && !challenge::is_checked(plan);
-    // Stored plans of revision 0 replay without final polls if no offset is known.
     let catch_up = CatchUp::new(ends_as_group, plan.revision, progress);
     let workload = Workload::new(traffic, LogClient::default())
         .ending_with(TimeLimit::new(CATCH_UP_LIMIT, catch_up));

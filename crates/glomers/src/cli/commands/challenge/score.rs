@@ -6,6 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use glomers_check::{Validity, Value};
+use glomers_workbench::internal::predates_challenge_searches;
 use glomers_workbench::plan::Plan;
 use glomers_workbench::plan::expectation::Expectation;
 use glomers_workbench::verdict;
@@ -204,7 +205,8 @@ impl Attempt {
             (self.part == 0).then(|| Self { part: challenge.runs.len(), ..self.clone() })?;
         let Some(SearchResult { has_passed, sentence, run }) = SearchResult::read(&self.directory)
         else {
-            let is_earlier = plan.revision < 5 && self.has_passed && challenge.sweep().is_none();
+            let is_earlier =
+                predates_challenge_searches(plan) && self.has_passed && challenge.sweep().is_none();
             return is_earlier.then_some(Self { is_unchecked: true, ..attempt });
         };
         let directory =

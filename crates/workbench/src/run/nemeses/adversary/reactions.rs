@@ -7,6 +7,7 @@ use super::combination::Cue;
 use super::tactic::Tactic;
 use super::traffic::{Kind, Signal};
 use super::{ATTACK_LENGTH, Adversary, FaultContext, MAX_HOLD, Phase, SILENCE_LENGTH, Step, TICK};
+use crate::plan::Behavior;
 
 impl Adversary {
     pub(super) fn react(&mut self, now: Time, signal: Signal, context: &FaultContext<'_>) {
@@ -25,7 +26,9 @@ impl Adversary {
                 if node != coordinator =>
             {
                 self.set_failover(now.since(since));
-                if self.style.revision >= 5 && self.traffic.borrow().has_only_sockets() {
+                if Behavior::CONFIRMED_FAILOVERS.is_in(self.style.revision)
+                    && self.traffic.borrow().has_only_sockets()
+                {
                     self.phase = Phase::Confirming { since };
                 } else {
                     (self.phase, self.last_success) = (Phase::Attacking, now);

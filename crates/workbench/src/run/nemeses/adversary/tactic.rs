@@ -2,8 +2,8 @@
 
 use glomers_node::Random;
 
-use crate::plan::Plan;
 use crate::plan::settings::{Setting, SettingKind};
+use crate::plan::{Behavior, Plan};
 
 pub(crate) const TACTICS: Setting = Setting {
     name: "nemesis-adversary-tactics",
@@ -80,16 +80,17 @@ pub(super) struct Style {
     pub(super) max_victims: usize,
     /// The plan's revision.
     pub(super) revision: u32,
-    /// For each of the next follow-ups, the last one first, whether it is interrupted. Before
-    /// revision 4, each is decided at random.
+    /// For each of the next follow-ups, the last one first, whether it is interrupted. Without
+    /// [`Behavior::PLANNED_TACTICS`], each is decided at random.
     interruptions: Option<Vec<bool>>,
 }
 
 impl Style {
     pub(super) fn new(plan: &Plan, random: &mut Random) -> Self {
-        let tactic = match plan.revision {
-            ..4 => Tactic::ALL[random.below(4) as usize],
-            _ => Tactic::of(plan),
+        let is_planned = plan.has(Behavior::PLANNED_TACTICS);
+        let tactic = match is_planned {
+            true => Tactic::of(plan),
+            false => Tactic::ALL[random.below(4) as usize],
         };
         let eagerness = match tactic {
             Tactic::Hold => 0.7,
@@ -98,8 +99,7 @@ impl Style {
             _ => 0.2,
         };
         // These tactics need the other nodes to go on.
-        let needs_majority =
-            plan.revision >= 4 && matches!(tactic, Tactic::Interrupt | Tactic::Race);
+        let needs_majority = is_planned && matches!(tactic, Tactic::Interrupt | Tactic::Race);
         let minority = (plan.nodes.len().saturating_sub(1) / 2).max(1);
         Self {
             tactic,
@@ -108,7 +108,7 @@ impl Style {
             memory: skewed(random, (0.5, 2.0)),
             max_victims: minority + usize::from(random.chance(0.25) && !needs_majority),
             revision: plan.revision,
-            interruptions: (plan.revision >= 4).then(Vec::new),
+            interruptions: is_planned.then(Vec::new),
         }
     }
 

@@ -25,7 +25,7 @@ use glomers_world::{
 use rustc_hash::{FxBuildHasher, FxHashMap};
 use serde::de::{Deserializer, MapAccess, Visitor};
 
-use crate::plan::Plan;
+use crate::plan::{Behavior, Plan};
 use crate::run::rounds::{Exchanges, INSTANT, REACTION, Role};
 
 /// The number of follow-ups that a novel round can have.
@@ -55,7 +55,7 @@ pub(in crate::run::nemeses) struct Traffic {
     reply_time: Duration,
     /// The first few distinct types, hashed.
     types: Vec<u64>,
-    /// Whether a follow-up needs a reply to the previous one, as it does since revision 4.
+    /// Whether a follow-up needs a reply to the previous one.
     chains_follow_ups: bool,
     in_flight: FxHashMap<Carrier, InFlight>,
     /// How many requests of each kind were sent.
@@ -105,7 +105,7 @@ impl Traffic {
         memory: Duration,
     ) -> Rc<RefCell<Self>> {
         let mut traffic = Self::new(&plan.nodes, memory);
-        if plan.revision >= 4 {
+        if plan.has(Behavior::CHAINED_FOLLOW_UPS) {
             // A sync may precede each reply, until the protocol turns out to mark its replies.
             (traffic.reply_time, traffic.chains_follow_ups) = (REACTION, true);
         }

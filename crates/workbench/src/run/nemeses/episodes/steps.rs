@@ -1,7 +1,7 @@
-//! The steps of an episode, for a given cast.
+//! The steps of an episode, for given hosts.
 //!
 //! ```text
-//!                 opening          recovery   strike   takeover
+//!                 setup            recovery   strike   takeover
 //! subject   away  ##############              (kill)
 //! spares    away          (###################)
 //! partners  away                                       ########
@@ -15,18 +15,18 @@ use glomers_protocol::NodeId;
 
 use crate::plan::episodes::{Episode, Recovery, Strike};
 
-/// A stage lasts for this many successful writes. A few are in flight when it begins.
+/// A phase lasts for this many successful writes. A few are in flight when it begins.
 pub(super) const WRITES: u32 = 8;
 /// A leader gets this long to accept writes that it can't commit, or to step down.
 const WITHOUT_MAJORITY: Duration = Duration::from_millis(300);
 /// A killed subject is down for at least this long.
 const DOWNTIME: Duration = Duration::from_millis(10);
 /// A server may reply to a command first, and do the work afterward.
-const AFTERMATH: Duration = Duration::from_millis(200);
+const WORK_AFTER_REPLY: Duration = Duration::from_millis(200);
 
 /// The hosts of an episode.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Cast {
+pub(super) struct Participants {
     /// The subject, which recovers; its partners, beginning with the leader; further hosts that
     /// these need for a majority; and the spares, which they don't need.
     pub(super) hosts: Vec<NodeId>,
@@ -45,7 +45,7 @@ pub(super) enum Step {
     Watch(Vec<NodeId>),
     Await(Progress),
     Sleep(Duration),
-    /// Continues with [`Cast::closing`].
+    /// Continues with [`Participants::steps_from_strike`].
     Strike,
 }
 
@@ -63,8 +63,8 @@ pub(super) enum Progress {
     Calm,
 }
 
-impl Cast {
-    /// Casts at least two hosts.
+impl Participants {
+    /// Orders the leader and the other `hosts`, of which there is at least one.
     pub(super) fn new(recovery: &Recovery, leader: NodeId, mut hosts: Vec<NodeId>) -> Self {
         let position = match recovery {
             Recovery::Failover => hosts.len(),
@@ -76,7 +76,7 @@ impl Cast {
     }
 
     /// Makes the host that has reached the point the subject.
-    pub(super) fn focus(&mut self, subject: &NodeId) {
+    pub(super) fn set_subject(&mut self, subject: &NodeId) {
         if let Some(index) = self.hosts.iter().position(|host| host == subject) {
             self.hosts.swap(0, index);
         }
@@ -89,13 +89,13 @@ impl Cast {
     }
 
     /// The steps up to the strike.
-    pub(super) fn opening(&self, episode: &Episode) -> Vec<Step> {
+    pub(super) fn steps_to_strike(&self, episode: &Episode) -> Vec<Step> {
         use Step::{Await, Kill, Remove, Return, Run, Sleep, Watch};
         let [subject, partners, spares] = self.groups();
         let writes = || Await(Progress::Writes(WRITES));
         let backlog = Await(Progress::Backlog(episode.backlog));
         let run = |name: &String, host: &NodeId| {
-            [Run(name.clone(), host.clone()), Await(Progress::Command), Sleep(AFTERMATH)]
+            [Run(name.clone(), host.clone()), Await(Progress::Command), Sleep(WORK_AFTER_REPLY)]
         };
         let mut steps = Vec::new();
         match &episode.recovery {
@@ -128,7 +128,7 @@ impl Cast {
     }
 
     /// The strike, the takeover, and the return of all hosts.
-    pub(super) fn closing(&self, episode: &Episode) -> Vec<Step> {
+    pub(super) fn steps_from_strike(&self, episode: &Episode) -> Vec<Step> {
         use Step::{Await, Kill, Remove, Reset, Return, Sleep};
         let [subject, partners, spares] = self.groups();
         let writes = || Await(Progress::Writes(WRITES));
@@ -165,9 +165,11 @@ mod tests {
     /// The hosts that are away during each wait.
     fn absences(count: usize, episode: &Episode) -> Vec<BTreeSet<NodeId>> {
         let mut hosts = numbered_nodes(count);
-        let cast = Cast::new(&episode.recovery, hosts.remove(0), hosts);
+        let participants = Participants::new(&episode.recovery, hosts.remove(0), hosts);
         let (mut away, mut absences) = (BTreeSet::new(), Vec::new());
-        for step in [cast.opening(episode), cast.closing(episode)].concat() {
+        for step in [participants.steps_to_strike(episode), participants.steps_from_strike(episode)]
+            .concat()
+        {
             match step {
                 Step::Remove(hosts) | Step::Kill(hosts) => away.extend(hosts),
                 Step::Return(hosts) => away.retain(|host| !hosts.contains(host)),

@@ -11,6 +11,7 @@ use glomers_node::{Random, Time};
 use super::reached::{Offsets, Progress, Reached};
 use super::traffic::poll;
 use super::{ASSIGN, SUBSCRIBE};
+use crate::plan::Behavior;
 use crate::workloads::generator::{Context, Generator, Next, OperationRequest};
 
 /// The mean pause before a client polls again, after a poll that returned nothing new.
@@ -62,8 +63,12 @@ impl CatchUp {
     pub(super) fn new(has_group: bool, revision: u32, progress: Rc<RefCell<Progress>>) -> Self {
         Self {
             has_group,
-            always_polls: revision > 0,
-            retry_pause: if revision >= 4 { MEAN_PAUSE } else { Duration::ZERO },
+            always_polls: Behavior::UNCONDITIONAL_FINAL_POLLS.is_in(revision),
+            retry_pause: if Behavior::PAUSED_FINAL_RETRIES.is_in(revision) {
+                MEAN_PAUSE
+            } else {
+                Duration::ZERO
+            },
             progress,
             threads: Vec::new(),
             advanced_at: Time::ZERO,

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use glomers_check::{Name, OperationKind};
 
+use crate::plan::Behavior;
 use crate::workloads::generator::{AFTER_FAULTS, Calm, Wanted};
 use crate::workloads::prelude::*;
 
@@ -50,7 +51,7 @@ struct Node {
 
 /// Whether a run of this plan has these writes and reads.
 pub(super) fn is_planned(plan: &Plan) -> bool {
-    plan.load.rereads || plan.load.has_quiet_end && plan.revision >= 5
+    plan.load.rereads || plan.load.has_quiet_end && plan.has(Behavior::QUIET_END_READS)
 }
 
 impl<G> Reread<G> {

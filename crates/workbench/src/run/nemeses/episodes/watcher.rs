@@ -20,7 +20,7 @@ use crate::run::nemeses::script::{Event, TriggerEvent};
 const MAX_EVENTS: usize = 5_000;
 const MAX_LINE_BYTES: usize = 400;
 
-pub(super) struct Lookout {
+pub(super) struct PointWatcher {
     watch: Rc<RefCell<Watch>>,
     hosts: Vec<NodeId>,
     search: Search,
@@ -37,7 +37,7 @@ struct Watch {
     collected: Option<Vec<Point>>,
 }
 
-impl Lookout {
+impl PointWatcher {
     pub(super) fn new(nodes: &[NodeId], world: &mut World) -> Self {
         let (watch, nodes) = (Rc::<RefCell<Watch>>::default(), nodes.to_vec());
         let shared = Rc::clone(&watch);
