@@ -41,6 +41,8 @@ mod release_c3093399;
 mod release_c4487d78;
 #[rustfmt::skip]
 mod release_76cc6d45;
+#[rustfmt::skip]
+mod release_f7270e32;
 
 /// c4487d78 had the crate `glomers-views`, which it declared internal. Only what `glomers` exported
 /// of it is recorded.
