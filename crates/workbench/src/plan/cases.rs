@@ -204,18 +204,3 @@ pub struct CaseRequest {
     /// A timeout in place of the command's own.
     pub timeout_ms: Option<u64>,
 }
-
-/// What the launcher has read from the results of an execution.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CaseReport {
-    /// Its name.
-    pub name: String,
-    /// The message with which it has failed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub failure: Option<String>,
-    /// In Go, all that it has logged, each entry with its position. Errors are not marked.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub entries: Vec<String>,
-    /// Its earliest start and its latest end, in microseconds since the start of the execution.
-    pub span_us: (u64, u64),
-}

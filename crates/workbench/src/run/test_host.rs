@@ -16,16 +16,16 @@ use std::time::Duration;
 use glomers_check::{Operation, OperationKind, Process};
 use glomers_node::Time;
 use glomers_world::{MessageEnd, World};
-use serde::Deserialize;
 
 pub(crate) use self::case::CaseRun;
 use self::case::hash;
 use self::contact::{Contact, Failure};
 use self::restraint::Restraint;
 use super::requests::MIN_WAIT;
-use crate::plan::cases::{CaseReport, CaseResult, Ground};
+use crate::plan::cases::{CaseResult, Ground};
 use crate::plan::cluster_file::definition::TestOptions;
 use crate::plan::service::TestRule;
+use crate::plan::suite::{CaseReport, CaseStatus, SuiteReport};
 use crate::plan::{Kind, Plan};
 use crate::workloads::test_program::completion::{Requests, failures_entry, is_retried};
 use crate::workloads::test_program::{CLOSED_PORT, whole};
@@ -50,7 +50,7 @@ pub(super) struct TestHost {
     contact: Rc<RefCell<Contact>>,
     restraint: Restraint,
     /// The cases in the launcher's replies, until their executions complete.
-    reports: Rc<RefCell<VecDeque<Reply>>>,
+    reports: Rc<RefCell<VecDeque<SuiteReport>>>,
     rules: BTreeSet<TestRule>,
     /// `None` if the plan judges each execution as a whole.
     options: Option<TestOptions>,
@@ -63,12 +63,6 @@ pub(super) struct TestHost {
     /// When the last fault ended. `None` while one is active.
     healed_at: Option<Time>,
     record: TestRecord,
-}
-
-#[derive(Default, Deserialize)]
-struct Reply {
-    cases: Vec<CaseReport>,
-    elapsed_us: u64,
 }
 
 impl TestHost {
@@ -150,7 +144,7 @@ impl TestHost {
     }
 
     fn add_cases(&mut self, completion: &mut Operation, execution: (usize, Time), now: Time) {
-        let Reply { cases: reports, elapsed_us } =
+        let SuiteReport { cases: mut reports, elapsed_us, .. } =
             self.reports.borrow_mut().pop_front().unwrap_or_default();
         let Some(options) = &self.options else { return };
         let whole = whole(completion);
@@ -159,7 +153,13 @@ impl TestHost {
             let before_end = Duration::from_micros(elapsed_us.saturating_sub(us));
             self.contact.borrow().nearest_event(self.restraint.before(now, before_end))
         };
-        let of_report = |CaseReport { name, failure, entries, span_us }| {
+        reports.retain(|case| matches!(case.status, CaseStatus::Passed | CaseStatus::Failed));
+        let of_report = |CaseReport { name, status, messages, span_us }| {
+            let failure = messages.iter().find(|it| it.logged_from.is_none()).or(messages.last());
+            let failure =
+                failure.filter(|_| status == CaseStatus::Failed).map(|it| it.summary.clone());
+            let entries = messages.into_iter().filter(|it| it.logged_from.is_some());
+            let entries = Vec::from_iter(entries.map(|it| it.summary));
             let ground = if failure.is_some() { Ground::Open } else { Ground::Passed };
             // The first entry that a passing case does not log is the cause of the later ones.
             let position = |entry: &String| hash(entry.split(' ').next().unwrap_or_default());
@@ -168,7 +168,7 @@ impl TestHost {
             let cause = cause.filter(|_| self.rules.contains(&TestRule::Lenient)).cloned();
             let message = failure.map(|last| cause.unwrap_or(last)).unwrap_or_default();
             let result = CaseResult { ground, case: name, message, ..whole };
-            let mut case = self.case(result, execution, time(span_us.0), time(span_us.1));
+            let mut case = self.case(result, execution, time(span_us.start), time(span_us.end));
             case.errors.extend(entries.iter().map(position));
             case
         };

@@ -51,6 +51,7 @@ const RUN_CASES: Rpc = Rpc {
     reply: &[
         Field { name: "cases", shape: Shape::Any },
         Field { name: "elapsed_us", shape: Shape::Integer },
+        Field { name: "end", shape: Shape::Any },
     ],
     ..RUN
 };

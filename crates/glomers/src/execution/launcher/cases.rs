@@ -1,21 +1,67 @@
 //! The cases of a test, with their messages and their times.
 //!
-//! - `printed`: TAP and Go's output;
-//! - `junit`: files in JUnit XML.
+//! - `tap`, `go` and `junit`: one reader for each format;
+//! - `text`: the text and the summary of a message;
+//! - `reports`: what a reader has found.
 
+mod go;
 mod junit;
-mod printed;
+mod reports;
+mod tap;
+mod text;
 
-use glomers_protocol::text::shorten;
 use glomers_workbench::run::servers::ServerCommand;
+use glomers_world::internal::Secrets;
 
-pub(super) use self::junit::Results;
-pub(super) use self::printed::Printed;
+use self::go::Go;
+use self::junit::Results;
+pub(super) use self::reports::Reports;
+use self::tap::Tap;
 
-/// Separates a case's class from its name.
-const SEPARATOR: &str = "::";
-const MESSAGE_LINES: usize = 12;
-const MESSAGE_CHARS: usize = 240;
+/// Separates a case's class from its name, in JUnit XML.
+const CLASS_SEPARATOR: &str = "::";
+/// Follows the name of each group that a case is in, in TAP.
+const GROUP_SEPARATOR: &str = " › ";
+
+/// Reads the results of one execution.
+pub(super) struct Reader {
+    /// The time of the next lines, and finally of the execution's end.
+    pub(super) now_us: u64,
+    secrets: Secrets,
+    /// With these, the output is ignored.
+    results: Option<Results>,
+    tap: Tap,
+    go: Go,
+}
+
+impl Reader {
+    /// Call it before the command starts. `results` is the path of its JUnit XML.
+    pub(super) fn new(command: &ServerCommand, results: Option<String>) -> Self {
+        let mut secrets = Secrets::default();
+        command.variables.iter().for_each(|(name, value)| secrets.add_variable(name, value));
+        let results = results.map(|path| Results::watch(command.directory.as_deref(), path));
+        Self { now_us: 0, secrets, results, tap: Tap::default(), go: Go::default() }
+    }
+
+    pub(super) fn read(&mut self, line: &str) {
+        if self.results.is_none() {
+            let line = text::sanitize(line, &self.secrets);
+            self.tap.read(&line, self.now_us);
+            self.go.read(&line, self.now_us);
+        }
+    }
+
+    pub(super) fn finish(self) -> Reports {
+        if let Some(results) = self.results {
+            return results.read(self.now_us, &self.secrets);
+        }
+        let mut reports = self.go.finish(self.now_us);
+        if self.tap.is_declared() || self.tap.has_first_result() && reports.cases.is_empty() {
+            reports.append(self.tap.finish(self.now_us));
+        }
+        reports
+    }
+}
 
 /// The command that runs only this case. `None` if a shell might interpret its name.
 pub(super) fn select(
@@ -23,7 +69,8 @@ pub(super) fn select(
     case: &str,
     has_class: bool,
 ) -> Option<ServerCommand> {
-    let (class, name) = case.split_once(SEPARATOR).filter(|_| has_class).unwrap_or(("", case));
+    let (class, name) =
+        case.split_once(CLASS_SEPARATOR).filter(|_| has_class).unwrap_or(("", case));
     let is_plain = case.chars().all(|it| it.is_alphanumeric() || "_-./:".contains(it));
     let mut command = command.clone();
     for argument in &mut command.arguments {
@@ -34,18 +81,6 @@ pub(super) fn select(
         *argument = replaced;
     }
     Some(command)
-}
-
-/// The first lines of a failure as one, without colors and without its stack.
-fn message<'a>(lines: impl IntoIterator<Item = &'a str>) -> String {
-    let lines = lines.into_iter().map(|line| anstream::adapter::strip_str(line).to_string());
-    let lines = lines.filter(|line| !line.trim().is_empty()).take(MESSAGE_LINES);
-    let lines: Vec<String> =
-        lines.take_while(|line| !line.trim_start().starts_with("at ")).collect();
-    match Vec::from_iter(lines.iter().flat_map(|line| line.split_whitespace())).join(" ") {
-        text if text.is_empty() => "(no message)".to_owned(),
-        text => shorten(&text, MESSAGE_CHARS).into_owned(),
-    }
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use super::cases::Printed;
+use super::cases::Reader;
 
 /// The capacity of each server's pipe. A server that fills its pipe has to wait for the launcher.
 const PIPE_BYTES: i32 = 1 << 20;
@@ -25,8 +25,8 @@ pub(super) struct Process {
     pub(super) command: ServerCommand,
     /// The last lines of a task.
     pub(super) lines: VecDeque<String>,
-    /// For a test, the cases in its output.
-    pub(super) cases: Option<Printed>,
+    /// For a test, the reader of its results.
+    pub(super) cases: Option<Reader>,
     pub(super) child: Child,
     /// Its stdout and stderr, until it closes both.
     output: Option<PipeReader>,

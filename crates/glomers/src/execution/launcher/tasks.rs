@@ -2,10 +2,13 @@
 
 use std::io::{self, BufRead, Stdin, Write};
 use std::os::fd::{AsFd, BorrowedFd};
+use std::os::unix::process::ExitStatusExt;
 use std::time::Duration;
 
 use glomers_protocol::{ErrorCode, RpcError};
-use glomers_workbench::internal::{CASE, CaseReport, CaseRequest, TERMINATE};
+use glomers_workbench::internal::{
+    CASE, CaseRequest, CaseStatus, SuiteEnd, SuiteReport, TERMINATE,
+};
 use glomers_workbench::plan::span::Span;
 use glomers_workbench::run::servers::{Announcement, ServerCommand};
 use glomers_world::ExitStatus;
@@ -14,7 +17,7 @@ use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use serde_json::{Value, json};
 
-use super::cases::{self, Printed, Results};
+use super::cases::{self, Reader, Reports};
 use super::failure;
 use super::process::{Process, announce, log};
 use crate::platform::clock::Stopwatch;
@@ -34,7 +37,6 @@ struct Execution {
     request: Value,
     process: Process,
     stopwatch: Stopwatch,
-    results: Option<Results>,
 }
 
 impl Tasks {
@@ -99,16 +101,11 @@ impl Tasks {
         let mut chosen = single.unwrap_or_else(|| command.clone());
         chosen.name.clone_from(&command.name);
         chosen.timeout = timeout_ms.map(Duration::from_millis).or(command.timeout);
-        let results = results.map(|path| Results::watch(command.directory.as_deref(), path));
+        let reader = wanted.map(|_| Reader::new(command, results));
         match Process::start(chosen, self.is_root) {
             Ok(mut process) => {
-                process.cases = wanted.map(|_| Printed::default());
-                self.running.push(Execution {
-                    request,
-                    process,
-                    stopwatch: Stopwatch::start(),
-                    results,
-                });
+                process.cases = reader;
+                self.running.push(Execution { request, process, stopwatch: Stopwatch::start() });
                 Ok(())
             }
             Err(error) => {
@@ -158,32 +155,33 @@ impl Execution {
                 Some(RpcError::new(ErrorCode::TIMEOUT, text))
             }
         };
-        let elapsed_us = cases.as_ref().map(|printed| printed.now_us);
-        let cases = cases.take().map(|printed| match &self.results {
-            Some(results) => results.read(printed.now_us),
-            None => Ok(printed.finish()),
-        });
-        // A runner's status need not reflect its results.
-        let problem = cases.as_ref().and_then(|cases| match cases {
-            Ok(cases) => cases
-                .iter()
-                .find_map(|it| Some(format!("{} failed: {}", it.name, it.failure.as_ref()?))),
-            Err(problem) => Some(problem.clone()),
-        });
-        if let (None, Some(problem)) = (&error, problem) {
-            error = Some(RpcError::new(
-                ErrorCode::ABORT,
-                format!("exited with status 0, but {problem}"),
-            ));
+        let mut suite = None;
+        if let Some(reader) = cases.take() {
+            let (elapsed_us, reports) = (reader.now_us, reader.finish());
+            error = error.or_else(|| hidden_failure(&reports));
+            let end = match status {
+                None => SuiteEnd::TimedOut,
+                Some(status) if status.signal().is_some() => SuiteEnd::Killed,
+                Some(_) if reports.truncation.is_some() => SuiteEnd::Truncated,
+                Some(_) => SuiteEnd::Complete,
+            };
+            suite = Some(SuiteReport { cases: reports.cases, elapsed_us, end });
         }
-        report(
-            &self.request,
-            &command.name,
-            error,
-            cases.map(Result::unwrap_or_default).zip(elapsed_us),
-        )
-        .map(|()| true)
+        report(&self.request, &command.name, error, suite).map(|()| true)
     }
+}
+
+/// The error of a runner whose status of 0 does not reflect its results.
+fn hidden_failure(reports: &Reports) -> Option<RpcError> {
+    let failure = reports.cases.iter().find_map(|case| {
+        // In Go, the earlier entries may be mere logs.
+        let marked = case.messages.iter().find(|message| message.logged_from.is_none());
+        let message = marked.or(case.messages.last())?;
+        matches!(case.status, CaseStatus::Failed | CaseStatus::Unfinished)
+            .then(|| format!("{} failed: {}", case.name, message.summary))
+    });
+    let problem = failure.or_else(|| reports.truncation.clone())?;
+    Some(RpcError::new(ErrorCode::ABORT, format!("exited with status 0, but {problem}")))
 }
 
 /// Announces the end of a task, and replies if its request expects that.
@@ -191,7 +189,7 @@ fn report(
     request: &Value,
     task: &str,
     error: Option<RpcError>,
-    cases: Option<(Vec<CaseReport>, u64)>,
+    suite: Option<SuiteReport>,
 ) -> io::Result<()> {
     announce(if error.is_none() {
         Announcement::Succeeded(task)
@@ -203,8 +201,9 @@ fn report(
         Some(error) => json!({ "type": "error", "code": error.code, "text": error.text }),
         None => json!({ "type": format!("{task}_ok") }),
     };
-    if let Some((cases, elapsed_us)) = cases {
-        (body["cases"], body["elapsed_us"]) = (json!(cases), elapsed_us.into());
+    if let Some(SuiteReport { cases, elapsed_us, end }) = suite {
+        (body["cases"], body["elapsed_us"], body["end"]) =
+            (json!(cases), json!(elapsed_us), json!(end));
     }
     body["in_reply_to"] = id.clone();
     let reply = json!({ "src": request["dest"], "dest": request["src"], "body": body });

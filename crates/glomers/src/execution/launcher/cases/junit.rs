@@ -1,53 +1,72 @@
 //! Reads the results that an execution has written in JUnit XML.
+//!
+//! - `times`: when each case ran.
 
-use std::collections::BTreeSet;
+mod times;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::error::Error;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use glomers_workbench::internal::CaseReport;
+use glomers_workbench::internal::{CaseReport, CaseStatus, Message};
+use glomers_world::internal::Secrets;
+use jiff::Timestamp;
 use roxmltree::{Document, Node};
 
-use super::{SEPARATOR, message};
+pub(super) use self::times::Period;
+use self::times::Writer;
+use super::CLASS_SEPARATOR;
+use super::reports::Reports;
+use super::text::{self, indentation};
+use crate::platform::clock::time_of_day;
 
-/// Runners round the time of each case to this.
-const RESOLUTION_US: f64 = 1_000.0;
+const FAILURES: [&str; 2] = ["failure", "error"];
+/// The other attempts of a case, as Surefire, Gradle and nextest report them.
+const RERUNS: [&str; 4] = ["flakyFailure", "flakyError", "rerunFailure", "rerunError"];
+const MAX_FILE_BYTES: u64 = 256 << 20;
+/// If the time of day is further from the launcher's stopwatch, it has jumped.
+const CLOCK_TOLERANCE_US: u64 = 1_000;
 
 /// The file or the folder of the key `results`.
-pub(in crate::execution::launcher) struct Results {
+pub(super) struct Results {
     name: String,
     path: PathBuf,
     /// The files that were there before the execution, with the times of their last change.
     stale: BTreeSet<(SystemTime, PathBuf)>,
+    start: Timestamp,
 }
 
 impl Results {
-    pub(in crate::execution::launcher) fn watch(directory: Option<&Path>, name: String) -> Self {
+    pub(super) fn watch(directory: Option<&Path>, name: String) -> Self {
         let path = directory.unwrap_or(Path::new("")).join(&name);
-        Self { stale: files(&path), name, path }
+        Self { stale: files(&path), name, path, start: time_of_day() }
     }
 
-    /// The cases of an execution that has taken this long, or the end of a sentence on the problem.
-    pub(in crate::execution::launcher) fn read(
-        &self,
-        total_us: u64,
-    ) -> Result<Vec<CaseReport>, String> {
-        let mut cases = Vec::new();
-        for (_, path) in files(&self.path).difference(&self.stale) {
-            let unreadable =
-                |cause: String| format!("its results in {} can't be read: {cause}", self.name);
-            let bytes = fs::read(path).map_err(|error| unreadable(error.to_string()))?;
-            cases.extend(
-                parse(&String::from_utf8_lossy(&bytes)).map_err(|it| unreadable(it.to_string()))?,
-            );
+    /// The cases of an execution that has just ended.
+    pub(super) fn read(self, elapsed_us: u64, secrets: &Secrets) -> Reports {
+        let Self { name, path, stale, start } = self;
+        let expected_us = start.as_microsecond().saturating_add_unsigned(elapsed_us);
+        let is_steady = time_of_day().as_microsecond().abs_diff(expected_us) <= CLOCK_TOLERANCE_US;
+        let period = Period { start: is_steady.then_some(start), elapsed_us };
+        let (mut reports, mut has_cases) = (Reports::default(), false);
+        for (_, file) in files(&path).difference(&stale) {
+            match read_file(file).and_then(|xml| Ok(parse(&xml, period, secrets)?)) {
+                Ok(found) => {
+                    has_cases |= found.is_some();
+                    reports.append(found.unwrap_or_default());
+                }
+                Err(error) => {
+                    reports.mark_truncated(format!("its results in {name} can't be read: {error}"));
+                }
+            }
         }
-        if cases.is_empty() {
-            return Err(format!(
-                "wrote no test case to {}, which the key `results` names",
-                self.name
-            ));
+        if !has_cases {
+            let reason = format!("wrote no test case to {name}, which the key `results` names");
+            reports.mark_truncated(reason);
         }
-        Ok(with_spans(cases, total_us))
+        reports
     }
 }
 
@@ -66,60 +85,178 @@ fn files(path: &Path) -> BTreeSet<(SystemTime, PathBuf)> {
         .collect()
 }
 
-/// Each case with its duration. A skipped one has no report.
-pub(super) fn parse(xml: &str) -> Result<Vec<(Option<CaseReport>, u64)>, roxmltree::Error> {
+fn read_file(path: &Path) -> Result<String, Box<dyn Error>> {
+    if path.metadata()?.len() > MAX_FILE_BYTES {
+        return Err(format!("a file exceeds the limit of {} MiB", MAX_FILE_BYTES >> 20).into());
+    }
+    Ok(String::from_utf8_lossy(&fs::read(path)?).into_owned())
+}
+
+/// The attempts in one file. `None` if it has no results, not even a skipped case.
+pub(super) fn parse(
+    xml: &str,
+    period: Period,
+    secrets: &Secrets,
+) -> Result<Option<Reports>, roxmltree::Error> {
     // Some runners write the escape sequences of colors, which XML forbids.
     let xml = anstream::adapter::strip_str(xml).to_string();
     let document = Document::parse(xml.trim_start())?;
-    let case = |node: Node<'_, '_>| {
-        let [class, name, time] =
-            ["classname", "name", "time"].map(|key| node.attribute(key).unwrap_or_default().trim());
-        let name = name.strip_suffix("()").unwrap_or(name);
-        let has_class = !class.is_empty() && class != name;
-        let name = if has_class { [class, SEPARATOR, name].concat() } else { name.to_owned() };
-        let child = |tags: &[&str]| node.children().find(|it| tags.contains(&it.tag_name().name()));
-        let failure = child(&["failure", "error"]).map(|failure| {
-            let texts = [failure.attribute("message"), failure.text(), failure.attribute("type")];
-            message(
-                texts
-                    .into_iter()
-                    .flatten()
-                    .find(|it| !it.trim().is_empty())
-                    .unwrap_or_default()
-                    .lines(),
-            )
-        });
-        let has_run = failure.is_some() || child(&["skipped"]).is_none();
-        let seconds: f64 =
-            time.replace(',', if time.contains('.') { "" } else { "." }).parse().unwrap_or(0.0);
-        (
-            has_run.then_some(CaseReport { name, failure, ..CaseReport::default() }),
-            (seconds * 1e6) as u64,
-        )
-    };
-    Ok(document.descendants().filter(|node| node.has_tag_name("testcase")).map(case).collect())
+    let root = document.root_element();
+    let file = File { root, writer: Writer::of(root), period, secrets };
+    let mut reports = Reports::default();
+    file.read_cases(&mut reports);
+    file.read_suite_failures(&mut reports);
+    let has_cases = root.descendants().any(|node| node.has_tag_name("testcase"));
+    Ok((has_cases || !reports.cases.is_empty()).then_some(reports))
 }
 
-/// The format has no start times. A case began after the earlier ones, and left time for the later
-/// ones, unless they took so long that they must have run in parallel.
-pub(super) fn with_spans(cases: Vec<(Option<CaseReport>, u64)>, total_us: u64) -> Vec<CaseReport> {
-    let sum = cases.iter().fold(0_u64, |sum, case| sum.saturating_add(case.1));
-    let margin = (RESOLUTION_US * (cases.len() as f64).sqrt()) as u64;
-    let (mut before, mut reports) = (0, Vec::<CaseReport>::new());
-    for (report, duration) in cases {
-        let mut span_us = (0, total_us);
-        if sum <= total_us + margin {
-            let after = sum - before - duration;
-            span_us = (before.saturating_sub(margin), total_us - after.saturating_sub(margin));
-            before += duration;
-        }
-        match (report, reports.last_mut()) {
-            // pytest lists a failed case again if its teardown fails too.
-            (Some(report), Some(last)) if last.name == report.name && last.failure.is_some() => {
-                last.span_us.1 = span_us.1;
+struct File<'a> {
+    root: Node<'a, 'a>,
+    writer: Option<Writer>,
+    period: Period,
+    secrets: &'a Secrets,
+}
+
+impl File<'_> {
+    fn read_cases(&self, reports: &mut Reports) {
+        let is_pytest = self.writer == Some(Writer::Pytest);
+        let cases = self.period.spans(self.root, self.writer);
+        let last_entries = BTreeMap::from_iter(cases.iter().map(|(case, _)| (name(*case), *case)));
+        for (case, span_us) in cases {
+            let name = name(case);
+            if is_pytest && name.is_empty() {
+                reports.mark_truncated("pytest was interrupted during a case");
+                continue;
             }
-            (report, _) => reports.extend(report.map(|report| CaseReport { span_us, ..report })),
+            for rerun in children(case, &RERUNS) {
+                reports.push(CaseReport {
+                    name: name.clone(),
+                    status: CaseStatus::Retried,
+                    messages: self.messages(rerun),
+                    span_us: self.period.span(rerun),
+                });
+            }
+            let mut messages = self.failures(case);
+            let status = if !messages.is_empty() {
+                CaseStatus::Failed
+            } else if has_child(case, "skipped") {
+                continue;
+            } else if is_pytest && last_entries[&name] != case {
+                // Names are unique in pytest. pytest-rerunfailures leaves failed attempts empty.
+                messages.push(text::no_message());
+                CaseStatus::Retried
+            } else {
+                CaseStatus::Passed
+            };
+            let report = CaseReport { name, status, messages, span_us };
+            if has_child(case, "failure") {
+                reports.push(report);
+            } else {
+                // pytest lists a failed case again, with an error, if its teardown fails too.
+                reports.push_or_extend_failure(report);
+            }
         }
     }
-    reports
+
+    /// A failure outside of any case is reported under the name of its suite.
+    fn read_suite_failures(&self, reports: &mut Reports) {
+        for suite in self.root.descendants().filter(|it| has_tag(*it, &["testsuite", "testsuites"]))
+        {
+            let mut messages = self.failures(suite);
+            if has_unlisted_failures(suite) {
+                messages.push(text::no_message());
+            }
+            if !messages.is_empty() {
+                let name = Some(name(suite)).filter(|name| !name.is_empty());
+                reports.push(CaseReport {
+                    name: name.unwrap_or_else(|| "testsuite".to_owned()),
+                    status: CaseStatus::Failed,
+                    messages,
+                    span_us: 0..self.period.elapsed_us,
+                });
+            }
+        }
+    }
+
+    fn failures(&self, parent: Node<'_, '_>) -> Vec<Message> {
+        children(parent, &FAILURES).flat_map(|failure| self.messages(failure)).collect()
+    }
+
+    /// The message of an element, and those of the exceptions that Java has attached to it, such as
+    /// a failure in `@AfterEach`.
+    fn messages(&self, failure: Node<'_, '_>) -> Vec<Message> {
+        let body = children(failure, &["stackTrace"]).next().unwrap_or(failure).text();
+        let [title, body, kind] = [failure.attribute("message"), body, failure.attribute("type")]
+            .map(|text| text::sanitize(text.unwrap_or_default(), self.secrets));
+        let summarized = [&title, &body, &kind].into_iter().find(|text| !text.trim().is_empty());
+        let summarized = Vec::from_iter(summarized.into_iter().flat_map(|text| text.lines()));
+        let mut exceptions = body.split("\n\tSuppressed: ");
+        let title = if title.trim().is_empty() && body.trim().is_empty() { &kind } else { &title };
+        let first = text::message(&whole_text(title, exceptions.next().unwrap_or("")), &summarized);
+        let suppressed = exceptions.map(|exception| {
+            let lines = Vec::from_iter(exception.lines());
+            text::message(&lines, &lines)
+        });
+        [first].into_iter().chain(suppressed).collect()
+    }
+}
+
+fn name(element: Node<'_, '_>) -> String {
+    let [class, name] =
+        ["classname", "name"].map(|key| element.attribute(key).unwrap_or_default().trim());
+    let name = name.strip_suffix("()").unwrap_or(name);
+    let has_class = !class.is_empty() && class != name;
+    if has_class { [class, CLASS_SEPARATOR, name].concat() } else { name.to_owned() }
+}
+
+/// Whether a suite counts failures that no element in it describes or counts.
+fn has_unlisted_failures(suite: Node<'_, '_>) -> bool {
+    let counts_failures = |node: Node<'_, '_>| {
+        let mut counts = ["failures", "errors"].into_iter().filter_map(|key| node.attribute(key));
+        counts.any(|count| count.parse().is_ok_and(|count: u64| count > 0))
+    };
+    let explains =
+        |node| has_tag(node, &FAILURES) || has_tag(node, &RERUNS) || counts_failures(node);
+    counts_failures(suite) && !suite.descendants().skip(1).any(explains)
+}
+
+/// The attribute `message` of a failure, and what the element's text adds, such as its causes.
+fn whole_text<'a>(title: &'a str, body: &'a str) -> Vec<&'a str> {
+    // pytest marks the messages among the source code that it quotes.
+    let marked = Vec::from_iter(body.lines().filter_map(|line| line.strip_prefix("E   ")));
+    let details = if marked.is_empty() { without_python_frames(body) } else { marked };
+    let joined = details.join("\n");
+    if title.lines().all(|line| joined.contains(line.trim())) {
+        return details;
+    }
+    title.lines().chain(details.into_iter().filter(|line| !title.contains(line.trim()))).collect()
+}
+
+/// A frame is a line `File "a.py", line 1`, with the source code that is indented below it.
+fn without_python_frames(body: &str) -> Vec<&str> {
+    let mut frame_indentation = None;
+    let is_kept = |line: &&str| {
+        if line.trim_start().starts_with("File \"") && line.contains("\", line ") {
+            frame_indentation = Some(indentation(line));
+        } else {
+            frame_indentation.take_if(|frame| indentation(line) <= *frame);
+        }
+        frame_indentation.is_none() && !line.ends_with("Traceback (most recent call last):")
+    };
+    body.lines().filter(is_kept).collect()
+}
+
+fn has_tag(node: Node<'_, '_>, tags: &[&str]) -> bool {
+    tags.contains(&node.tag_name().name())
+}
+
+fn has_child(parent: Node<'_, '_>, tag: &str) -> bool {
+    parent.children().any(|child| child.has_tag_name(tag))
+}
+
+fn children<'a, 'input>(
+    parent: Node<'a, 'input>,
+    tags: &'static [&str],
+) -> impl Iterator<Item = Node<'a, 'input>> {
+    parent.children().filter(|child| has_tag(*child, tags))
 }
