@@ -10,7 +10,7 @@
 # make playground              build the web page that runs the workbench, in target/playground
 # make book                    build the book
 # make bench                   compare Glomers's speed with similar programs
-# make soak CASES=400000       compare the checkers with their definitions on this many histories of each family
+# make soak CASES=400000       test the checkers on this many histories of each family, and sweeps on generated suites
 
 .DEFAULT_GOAL = help
 .PHONY: help run workbench build test test-all soak challenges debug bench book playground

@@ -16,6 +16,7 @@ mod examples;
 mod exports;
 mod faults;
 mod findings;
+mod generated_suites;
 mod histories;
 mod hostile;
 mod isolation;
