@@ -34,8 +34,8 @@ use std::time::Duration;
 
 use glomers_check::{Finding, Mode, RemarkKind, Validity, edn};
 use glomers_node::Time;
-use glomers_workbench::executor::Job;
-use glomers_workbench::internal::run_experiment_with;
+use glomers_workbench::executor::{ExecuteError, Job};
+use glomers_workbench::internal::{judge_replay, run_experiment_with};
 use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::{CheckedPlan, Ended, RunError, Runner};
 use glomers_workbench::verdict::{self, Conclusion, Warning, WarningKind};
@@ -242,7 +242,16 @@ fn run_in(
     let (ended, history, leftovers) = run_nodes(request, directory, &mut recorder)?;
     let real_time = stopwatch.elapsed();
     let (analysis, log) = recorder.close()?;
-    let conclusion = Conclusion::draw(plan, ended, analysis).map_err(RunError::Journal)?;
+    let mut conclusion = Conclusion::draw(plan, ended, analysis).map_err(RunError::Journal)?;
+    if plan.has_test() {
+        let executor = virtual_run::executor(request.program, request.mode, NonZero::new(1));
+        match judge_replay(plan, conclusion.clone(), &executor) {
+            Ok(judged) => conclusion = judged,
+            Err(ExecuteError::Run(error)) => return Err(error.into()),
+            // After a signal, the run is stored with its failures still open.
+            Err(_) => {}
+        }
+    }
     let concluded = Concluded { conclusion, real_time, leftovers };
     write_results(request, directory, file, concluded, history, log)
 }

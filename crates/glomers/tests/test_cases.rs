@@ -49,6 +49,8 @@ fn honest_errors_interrupt_cases_and_an_expected_error_hides_no_bug() {
     ended.expect_code(1).expect_noted(&["Row 1 is wrong", "lost reply, at api → store \"add\""]);
     ended.expect_said(&["<testcase name=\"deposit\"", "message=\"got 102, not 101\""]);
     assert!(!sandbox.read("node-logs/test.log").contains("balance"), "only one case has run");
+    assert!(!sandbox.read("run.json").contains("ruled"), "the plan has no verdict");
+    sandbox.glomers("check store/latest").expect_code(1);
     sandbox.glomers("replay").expect_code(1);
     sandbox.glomers("accept").expect_code(0);
     sweep(&sandbox, 1, "").expect_code(1);
@@ -145,4 +147,49 @@ fn stale_or_unreadable_results_are_reported() {
         sandbox.write("a.toml", format!("version = 4\n[host.a]\nrun = 'sleep 99'\n{test}"));
         sandbox.glomers("sweep a.toml").expect_code(2).expect_said(&[problem]);
     }
+}
+
+#[test]
+fn no_experiment_counts_if_the_run_does_not_repeat() {
+    let Some(sandbox) = bank("retries-resets jitters", "deposit", API) else { return };
+    sweep(&sandbox, 1, "").expect_code(2).expect_said(&["got 102", "does not repeat"]);
+}
+
+#[test]
+fn a_failure_in_the_probe_is_the_first_seed() {
+    let Some(sandbox) = bank("locks", "deposit", API) else { return };
+    let ended = sandbox.glomers("sweep bank.toml --seeds 0..1");
+    ended.expect_code(1).expect_said(&["the probe's run with a kill of api", "stale lock"]);
+    sandbox.glomers("replay").expect_code(1);
+    sweep(&sandbox, 1, "").expect_code(0).expect_said(&["--strategy leaves unjudged"]);
+}
+
+#[test]
+fn a_budget_must_last_for_each_write_and_a_pass_states_its_coverage() {
+    let Some(sandbox) = bank("", "deposit session", API) else { return };
+    let short = || sandbox.glomers("sweep bank.toml --strategy points --budget 1ms --out results");
+    short().expect_code(2).expect_said(&["before each write had one fault"]);
+    sandbox.glomers("merge results").expect_code(2);
+    let ended = short();
+    let last = ended.expect_code(0).stdout.lines().last().expect("it has a verdict");
+    assert!(last.contains("; 2 of ") && last.ends_with(" planned faults"), "{last}");
+    sandbox.glomers("merge results").expect_code(0).expect_said(&[last]);
+}
+
+#[test]
+fn a_kept_fault_finds_its_request_again_and_misses_its_case() {
+    let Some(sandbox) = bank("retries-resets", "balance deposit", API) else { return };
+    sweep(&sandbox, 1, "").expect_code(1);
+    sandbox.glomers("keep").expect_code(0).expect_said(&["store to api in the case deposit"]);
+    let kept = |traits| {
+        build(&sandbox, traits);
+        sandbox.glomers("replay regressions")
+    };
+    kept("retries-resets counts").expect_code(1).expect_said(&["got 102"]);
+    kept("counts").expect_code(0).expect_said(&["2 of 2 replies"]);
+
+    let file = fs::read_to_string(sandbox.path().join("bank.toml")).expect("it is written");
+    sandbox.write("bank.toml", file.replace("deposit", "donation"));
+    kept("retries-resets").expect_code(1).expect_said(&["donation"]);
+    kept("").expect_code(2).expect_said(&["deposit is gone"]);
 }

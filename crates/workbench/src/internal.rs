@@ -1,18 +1,20 @@
 //! Items for the `glomers` program. Any version may change them.
 
-pub use crate::plan::cases::{CaseRequest, CaseResult, Fate};
+pub use crate::plan::cases::{CaseRequest, CaseResult, CaseVerdict, Ruling};
 pub use crate::plan::cluster_file::accepted::Accepted;
 pub use crate::plan::cluster_file::definition::CASE;
 pub use crate::plan::service::{Survey, TestRule};
 pub use crate::plan::suite::{CaseReport, CaseStatus, Message, SuiteEnd, SuiteReport};
+pub use crate::regressions::kept_fault::KeptFault;
 pub use crate::run::account::{Account, CommandTally};
 pub use crate::run::nemeses::script::length::fit_time_limit;
 pub use crate::run::servers::command::TERMINATE;
 pub use crate::run::servers::folders::VOLUMES;
 pub use crate::search::experiment::run_experiment_with;
+pub use crate::search::judge::{Run, judge_replay};
 pub use crate::search::shrink::brief::shrink_briefly;
-pub use crate::search::sweep::campaign::Campaign;
-pub use crate::search::sweep::cases::{CaseRow, CaseTable, CaseTally, ruled_plan};
+pub use crate::search::sweep::campaign::{Campaign, RunJob};
+pub use crate::search::sweep::cases::{CaseRow, CaseTable, CaseTally};
 pub use crate::search::sweep::coverage::{PlanCoverage, ServiceResult};
 pub use crate::search::sweep::doubts::Doubt;
 pub use crate::search::sweep::effects::{Effects, Roster, StrategyEffects};
@@ -27,6 +29,7 @@ pub use crate::verdict::effects::Untested;
 pub use crate::verdict::facts::{Check, End, Facts, Part, Policy};
 pub use crate::verdict::failure::failed_test;
 pub use crate::verdict::results::{Entry, render};
+pub use crate::workloads::test_program::completion::with_rulings;
 
 /// Whether the text of the plan's cluster file has credentials in a key `env`.
 pub fn has_secrets(plan: &crate::plan::Plan) -> bool {

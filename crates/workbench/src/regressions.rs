@@ -4,11 +4,11 @@
 //! continues with a search: further seeds of the random test that found the bug.
 //!
 //! - `seed`: runs and judges one seed of a search;
-//! - `retarget`: aims a planned fault again if it no longer fires;
+//! - `kept_fault`: a planned fault needs no luck, so it is aimed again instead;
 //! - `calibration`: chooses the length and the number of seeds.
 
 mod calibration;
-mod retarget;
+pub(crate) mod kept_fault;
 mod seed;
 
 use std::ops::ControlFlow;
@@ -21,13 +21,17 @@ use glomers_protocol::ErrorCode;
 use glomers_world::Latency;
 
 pub use self::calibration::Calibration;
+use self::kept_fault::{KeptFault, Targets};
 use self::seed::{Outcome, Seed};
 use crate::executor::{ExecuteError, Executor, Finished, Job};
 use crate::plan::Plan;
+use crate::plan::service::TestRule;
 use crate::run::CheckedPlan;
 use crate::run::replay::{Replay, ReplayError};
-use crate::search::controls::{Choices, Settled};
+use crate::search::judge::{Policy, Run, judge};
 use crate::search::shorter::later_seeds;
+use crate::search::sweep::probe::baseline::ProbeError;
+use crate::search::sweep::probe::profile::TestProfile;
 use crate::verdict::{Conclusion, Failure};
 
 /// The folder's name in a project.
@@ -69,6 +73,10 @@ pub struct RegressionResult {
 impl Eq for RegressionResult {}
 
 impl RegressionResult {
+    fn new(validity: Validity, sentence: String) -> Self {
+        Self { validity, sentence, seed: None, is_other_failure: false, plan: None }
+    }
+
     fn of_seed(Seed { plan, outcome, sentence, .. }: Seed) -> Self {
         let validity = match outcome {
             Outcome::SameFailure | Outcome::OtherFailure => Validity::Invalid,
@@ -82,25 +90,75 @@ impl RegressionResult {
 }
 
 impl Regression {
-    /// Runs the exact replay, and then the search, if the test has one.
+    /// Runs the exact replay, and then the search, if the test has one. For a fault that a sweep
+    /// has aimed at a request, tries that fault at the present requests instead.
     ///
     /// # Errors
     /// As [`Executor::for_each`].
     pub fn run(&self, executor: &Executor<'_>) -> Result<RegressionResult, ExecuteError> {
+        let fault = KeptFault::of(&self.replay);
+        let plan = fault.as_ref().map_or(self.replay.plan(), KeptFault::plan);
+        if !(plan.has_cases() && plan.test_rules.contains(&TestRule::Lenient)) {
+            return self.replay_and_search(executor);
+        }
+        let profile = match TestProfile::learn(plan, executor) {
+            Ok(profile) => profile,
+            Err(ProbeError::Execute(error)) => return Err(error),
+            Err(ProbeError::FailsWithoutFaults(plan)) => {
+                let seed = Seed::run(plan.into_plan(), &self.failure(), executor)?;
+                return Ok(RegressionResult::of_seed(seed));
+            }
+        };
+        if let Some(fault) = &fault {
+            return self.try_fault(fault, &profile, executor);
+        }
+        let replay = Replay::new(profile.applied_to(plan.clone()))?
+            .with_origin(self.replay.origin().map(|origin| profile.applied_to(origin)))
+            .with_search(self.replay.search().cloned());
+        Self { path: self.path.clone(), replay }.replay_and_search(executor)
+    }
+
+    /// The kind of the kept failure.
+    fn failure(&self) -> Failure {
+        self.replay.search().map(|search| Failure::of(&search.failure)).unwrap_or_default()
+    }
+
+    fn try_fault(
+        &self,
+        fault: &KeptFault,
+        profile: &TestProfile,
+        executor: &Executor<'_>,
+    ) -> Result<RegressionResult, ExecuteError> {
+        let Targets { plans, events, missing_case } = fault.targets(profile, executor)?;
+        let tried = plans.len();
+        let result = search_among(plans, &self.failure(), executor)?.map(RegressionResult::of_seed);
+        let (validity, sentence) = match (result, missing_case) {
+            (Some(result), _) if result.validity != Validity::Valid => return Ok(result),
+            (_, Some(case)) => (
+                Validity::Unknown,
+                format!(
+                    "The case {case} is gone. If it has a new name, change the name in this file."
+                ),
+            ),
+            (None, None) => (Validity::Unknown, format!("There are no {fault} anymore.")),
+            (Some(_), None) => {
+                (Validity::Valid, format!("Tried the fault at {tried} of {events} {fault}."))
+            }
+        };
+        Ok(RegressionResult::new(validity, sentence))
+    }
+
+    fn replay_and_search(&self, executor: &Executor<'_>) -> Result<RegressionResult, ExecuteError> {
         let (mut exact, failure) = self.replay_exactly(executor)?;
         let (Some(origin), Some(search)) = (self.replay.origin(), self.replay.search()) else {
             return Ok(exact);
         };
-        let kept = Failure::of(&search.failure);
+        let kept = self.failure();
         if exact.validity == Validity::Invalid {
             exact.is_other_failure = !failure.is_some_and(|failure| kept.recurs_in(&failure));
             return Ok(exact);
         }
-        let mut decisive = search_among(later_seeds(&origin, search.seeds), &kept, executor)?;
-        if let Some(Seed { outcome: Outcome::Missed, plan, requests, .. }) = &decisive {
-            let plans = retarget::at_each_point(plan, requests);
-            decisive = search_among(plans, &kept, executor)?.or(decisive);
-        }
+        let decisive = search_among(later_seeds(&origin, search.seeds), &kept, executor)?;
         let decisive = decisive.filter(|seed| seed.outcome != Outcome::Valid);
         Ok(decisive.map_or(exact, RegressionResult::of_seed))
     }
@@ -121,15 +179,18 @@ impl Regression {
         &self,
         executor: &Executor<'_>,
     ) -> Result<(RegressionResult, Option<Failure>), ExecuteError> {
-        let choices = self.replay.origin().as_ref().map(Choices::of).unwrap_or_default();
-        let run = |plan: &CheckedPlan| executor.run(Job::new(plan).with_history());
-        let Settled { plan, run: finished, .. } =
-            choices.settle(self.replay.checked(), run, |run| &run.conclusion)?;
+        let execute = |plan| {
+            let Finished { conclusion, history } = executor.run(Job::new(&plan).with_history())?;
+            Ok(Run { plan, conclusion, record: history })
+        };
+        let (first, policy) =
+            (execute(self.replay.checked().clone())?, Policy::of_replay(&self.replay));
+        let Run { plan, conclusion, record: history } = judge(first, policy, &execute)?.into_run();
+        let finished = Finished { conclusion, history };
         let (is_turned_away, run) = (is_turned_away(&finished), finished.conclusion);
         let result = |validity, sentence| {
             let plan = (plan != *self.replay.checked()).then(|| Box::new(plan.clone().into_plan()));
-            let result =
-                RegressionResult { validity, sentence, seed: None, is_other_failure: false, plan };
+            let result = RegressionResult { plan, ..RegressionResult::new(validity, sentence) };
             Ok((result, run.failure.clone()))
         };
         if passes(&run) {
@@ -161,9 +222,10 @@ impl Regression {
         kinds.peek().is_some()
             && kinds.all(is_lack)
             && self.replay.origin().is_some()
-            && self.replay.search().is_some_and(|search| {
-                search.seeds > 0 && !Failure::of(&search.failure).kinds().any(is_lack)
-            })
+            && self
+                .replay
+                .search()
+                .is_some_and(|search| search.seeds > 0 && !self.failure().kinds().any(is_lack))
     }
 
     /// Replays the operations without faults. If they only reach followers, runs the workload's own

@@ -1,8 +1,7 @@
 //! Searches that run many plans, each on an [`Executor`](crate::executor::Executor).
 //!
 //! - [`sweep`]: one test under many seeds;
-//! - `judge`: whether the failure of a seed counts; `controls`: the runs that it asks for;
-//! - `inquiry`: the experiments that decide a failed case of a test program;
+//! - `judge`: the verdict on a seed, with the control runs that it takes;
 //! - `points`: where a fault can be aimed in a service; `trial`: a run with one such fault;
 //! - [`exhaustive`]: one run in every possible delivery order;
 //! - [`shrink`]: the smallest run that fails like a given one;
@@ -10,11 +9,9 @@
 //! - [`inevitable`]: the moment at which a run's failure became inevitable;
 //! - [`run_experiment`]: a failed run with one change, to test its cause.
 
-pub(crate) mod controls;
 pub mod exhaustive;
 pub(crate) mod experiment;
 pub mod inevitable;
-mod inquiry;
 pub(crate) mod judge;
 pub(crate) mod points;
 pub(crate) mod shorter;

@@ -45,8 +45,8 @@ pub use crate::released::searches::{carry_out, carry_out_in_order, virtual_world
 use crate::run::cluster::Hosting;
 use crate::run::replay::Replay;
 use crate::run::{CheckedPlan, PlanError, registry};
-use crate::search::controls::Choices;
 use crate::search::inevitable::Inevitability;
+use crate::search::judge::Policy;
 use crate::search::shrink::{self, Shrinker, Shrunk};
 use crate::search::sweep::campaign::Campaign;
 use crate::search::sweep::limits::Limits;
@@ -173,11 +173,8 @@ impl Simulation {
         let failure = outcome.failure?;
         let nodes = in_process(start);
         let executor = Executor::new(&nodes, self.mode);
-        let first = or_panic(shrink::try_plan(
-            outcome.replay.plan().clone(),
-            Choices::default(),
-            &executor,
-        ));
+        let first =
+            or_panic(shrink::try_plan(outcome.replay.plan().clone(), Policy::default(), &executor));
         let shrinker = Shrinker::new(first, &outcome.replay, &failure, shrink::DEFAULT_MAX_RUNS)
             .unwrap_or_else(|error| panic!("seed {}: {error}", outcome.seed));
         Some(or_panic(shrinker.run(&executor, &mut |_| {})).0)

@@ -2,11 +2,13 @@
 //!
 //! [`Analysis`] holds the checkers and sees every operation as it happens. At the end it collects
 //! the `facts`. From those alone, `decision` computes the verdict, with the rules of `model_limits`
-//! and `restarts`, and `results` renders it. [`Conclusion`] has the outcome and the metrics.
+//! and `restarts`, and `results` renders it. [`Conclusion`] has the outcome and the metrics, and
+//! `amendment` adds what control runs show afterward.
 //!
 //! [`Tally`] has the rule by which any set of runs is valid. [`Sufficiency`] and `effects` say
 //! whether a run tested enough to count in one.
 
+mod amendment;
 mod analysis;
 mod challenge;
 mod conclusion;

@@ -56,11 +56,7 @@ impl Settings {
 
     /// Stores a seed of a sweep, with the command line that runs only that seed.
     pub(super) fn store_seed(&self, run: UnstoredRun) -> Result<Report, CliError> {
-        let (plan, argv) = (run.plan.clone(), shell::with_seeds(&self.argv, run.plan.seed));
-        if let Some(ruled) = &run.ruled {
-            let request = Request { argv: &argv, ..self.request(ruled) };
-            return Ok(execution::run(&request, &mut Terminal::quiet(ruled))?);
-        }
+        let (plan, argv) = (run.plan().clone(), shell::with_seeds(&self.argv, run.seed));
         Ok(run.store(&Request { argv: &argv, ..self.request(&plan) })?)
     }
 

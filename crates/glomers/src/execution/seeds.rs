@@ -5,13 +5,14 @@ use std::any::Any;
 use std::fs;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use glomers_workbench::executor::{ExecuteError, Executor, Job, Nodes};
-use glomers_workbench::internal::{Campaign, ruled_plan, work};
+use glomers_workbench::internal::{Campaign, Run, RunJob, work};
 use glomers_workbench::plan::Plan;
 use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::{CheckedPlan, Event, RunError};
-use glomers_workbench::search::sweep::{Seed, SeedResult};
+use glomers_workbench::search::sweep::SeedResult;
 use glomers_workbench::verdict::Conclusion;
 use glomers_world::Journal;
 
@@ -34,13 +35,9 @@ pub(crate) fn sweep(
     mut see: impl FnMut(SeedResult, Option<UnstoredRun>) -> ControlFlow<()>,
 ) -> Result<(), ExecuteError> {
     let run = |seed, executor: &Executor<'_>| {
-        let (result, mut run) = campaign.seed(seed)?.settle(
-            executor,
-            |seed| record(seed, program, executor),
-            |run| &run.concluded.conclusion,
-        )?;
-        run.ruled = ruled_plan(&run.plan, &run.concluded.conclusion, &result);
-        let run = is_wanted(&result).then_some(run);
+        let (result, run) =
+            campaign.run_seed(seed, |plan, run| record(plan, run, program, executor))?;
+        let run = is_wanted(&result).then_some(UnstoredRun { seed, run });
         Ok((result, run))
     };
     executor.for_each(seeds, run, |(result, run)| see(result, run))
@@ -48,10 +45,15 @@ pub(crate) fn sweep(
 
 /// A finished run, whose files are removed when this is dropped.
 pub(crate) struct UnstoredRun {
-    pub(crate) plan: CheckedPlan,
-    /// The plan to run and store instead, if control runs have decided some cases since.
-    pub(crate) ruled: Option<CheckedPlan>,
-    concluded: Concluded,
+    /// Its number in the sweep.
+    pub(crate) seed: u64,
+    run: Run<Recording>,
+}
+
+struct Recording {
+    real_time: Duration,
+    /// The files of earlier runs that the nodes had open.
+    leftovers: Vec<PathBuf>,
     /// The lines of the workbench's log.
     events: Vec<String>,
     /// The journal, the payloads and the nodes' logs.
@@ -60,17 +62,23 @@ pub(crate) struct UnstoredRun {
 
 impl UnstoredRun {
     pub(crate) fn work(&self) -> u64 {
-        work(&self.concluded.conclusion)
+        work(&self.run.conclusion)
+    }
+
+    pub(crate) fn plan(&self) -> &CheckedPlan {
+        &self.run.plan
     }
 
     /// Writes the run directory that [`run`](super::run) would write. `request` must have the
     /// run's plan.
     pub(crate) fn store(self, request: &Request<'_>) -> Result<Report, TestError> {
+        let Recording { real_time, leftovers, events, output } = self.run.record;
+        let concluded = Concluded { conclusion: self.run.conclusion, real_time, leftovers };
         super::in_new_directory(request, |directory, file| {
             let mut log = Log::create(directory)?;
             log.write(&request.announcement())?;
-            self.events.iter().try_for_each(|line| log.write(line))?;
-            let output = self.output.path();
+            events.iter().try_for_each(|line| log.write(line))?;
+            let output = output.path();
             let unreadable = |error| StoreError::new("read", output, error);
             for entry in fs::read_dir(output).map_err(unreadable)? {
                 let name = entry.map_err(unreadable)?.file_name();
@@ -82,17 +90,17 @@ impl UnstoredRun {
                     .map_err(|error| StoreError::new("write", target, error))?;
             }
             let history = HistoryFollower::start(directory, request.history_limit);
-            super::write_results(request, directory, file, self.concluded, history, log)
+            super::write_results(request, directory, file, concluded, history, log)
         })
     }
 }
 
 fn record(
-    seed: &Seed,
+    plan: &CheckedPlan,
+    run: RunJob<'_>,
     program: &NodeProgram,
     executor: &Executor<'_>,
-) -> Result<(SeedResult, UnstoredRun), ExecuteError> {
-    let plan = seed.plan();
+) -> Result<(Conclusion, Recording), ExecuteError> {
     let disks = virtual_run::scratch_directory(plan)?;
     let output = virtual_run::scratch_directory(plan)?;
     let (mut events, mut leftovers) = (Vec::new(), Vec::<PathBuf>::new());
@@ -106,9 +114,8 @@ fn record(
     let nodes = LoggedNodes { program, disks: disks.path(), logs: output.path() };
     let stopwatch = Stopwatch::start();
     let job = recorded_job(plan, output.path())?.on_event(&mut observe);
-    let (result, conclusion) = seed.run(job, &executor.with_nodes(&nodes))?;
-    let concluded = Concluded { conclusion, real_time: stopwatch.elapsed(), leftovers };
-    Ok((result, UnstoredRun { plan: plan.clone(), ruled: None, concluded, events, output }))
+    let conclusion = run(job, &executor.with_nodes(&nodes))?;
+    Ok((conclusion, Recording { real_time: stopwatch.elapsed(), leftovers, events, output }))
 }
 
 /// Runs a plan, and keeps its timeline in a new directory. Leaves none if the run has no result.

@@ -1,5 +1,7 @@
 // A bank with a store, an API and a mailer, and a suite that prints TAP and never retries.
 // TRAITS has the words that make one of them deviate.
+#include <sys/stat.h>
+
 #include "shop.h"
 
 // A refusal reads as 0, so the API adds OK to each result.
@@ -14,10 +16,19 @@ static void flush_and_exit(int signal) {
     _exit(0);
 }
 
+// The number of a socket's inode comes from the real machine, so this run does not repeat.
+static void jitter(void) {
+    struct stat status;
+    fstat(socket(AF_UNIX, SOCK_STREAM, 0), &status);
+    usleep(status.st_ino % 500000);
+}
+
 static long forward(char *request) {
     static int leaked;
     if (is(request, "overdraw") || leaked == SLOTS) return REFUSED;
     if (has("defers") && *request == 'a') return strcpy(current, request), OK + 1;
+    if (has("jitters")) jitter();
+    if (has("counts")) insist("store", "add requests");
     time_t start = time(0);
     long result = ask("store", "%s", strcpy(current, request));
     const char *retry = time(0) - start > 5 ? "retries-timeouts" : "retries-resets";
@@ -29,6 +40,7 @@ static long forward(char *request) {
 }
 
 static void api(void) {
+    if (has("locks") && !fopen("lock", "wx")) puts("stale lock"), exit(1);
     if (has("flushes")) signal(SIGTERM, flush_and_exit);
     if (has("ignores-sigterm")) signal(SIGTERM, SIG_IGN);
     puts("listening"), fflush(stdout);

@@ -3,12 +3,12 @@
 use glomers_check::Validity;
 use serde::{Deserialize, Serialize};
 
-use crate::similarity::{pattern, signature};
+use crate::similarity::signature;
 
 /// The outcome of a case that has met a fault, the most serious first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Fate {
+pub enum CaseVerdict {
     /// Its failure shows a bug.
     Wrong,
     /// Only the user can tell whether it does.
@@ -21,7 +21,7 @@ pub enum Fate {
     Survived,
 }
 
-impl Fate {
+impl CaseVerdict {
     /// All of them, in order.
     pub const ALL: [Self; 5] =
         [Self::Wrong, Self::Review, Self::Accepted, Self::Interrupted, Self::Survived];
@@ -41,10 +41,10 @@ impl Fate {
     }
 }
 
-/// The evidence for a fate. [`Ground::sentence`] describes each.
+/// The evidence for a verdict. [`Reason::sentence`] describes each.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Ground {
+pub(crate) enum Reason {
     Arrival,
     Transient,
     Lasting,
@@ -61,6 +61,8 @@ pub(crate) enum Ground {
     MaybeLeftovers,
     TimeSensitive,
     Flaky,
+    NoMessage,
+    Unconfirmed,
     Overlap,
     Accepted,
     FailedRequest,
@@ -70,8 +72,8 @@ pub(crate) enum Ground {
     Passed,
 }
 
-impl Ground {
-    pub(crate) fn fate(self) -> Fate {
+impl Reason {
+    pub(crate) fn verdict(self) -> CaseVerdict {
         self.meaning().0
     }
 
@@ -79,8 +81,8 @@ impl Ground {
         self.meaning().1
     }
 
-    fn meaning(self) -> (Fate, &'static str) {
-        use Fate::{Accepted, Interrupted, Review, Survived, Wrong};
+    fn meaning(self) -> (CaseVerdict, &'static str) {
+        use CaseVerdict::{Accepted, Interrupted, Review, Survived, Wrong};
         match self {
             Self::Arrival => (
                 Wrong,
@@ -134,6 +136,12 @@ impl Ground {
                  late?",
             ),
             Self::Flaky => (Review, "With this seed, the case also fails without any fault."),
+            Self::NoMessage => (
+                Review,
+                "The runner gave no message, so an honest error looks like a wrong answer. If it \
+                 reruns failed cases, turn that off.",
+            ),
+            Self::Unconfirmed => (Review, "No experiment can decide this."),
             Self::Overlap => (
                 Review,
                 "No fault is needed. Is that a race, or do the executions share their fixtures?",
@@ -150,10 +158,62 @@ impl Ground {
     }
 }
 
-/// What became of one case in one run.
+/// Why an experiment is no evidence.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Flaw {
+    Diverged,
+    Missed,
+    Disturbed,
+}
+
+impl Flaw {
+    pub(crate) fn sentence(self) -> &'static str {
+        match self {
+            Self::Diverged => {
+                "The run does not repeat: a replay differed from it before any change. \
+                 `glomers test --check-determinism` shows where."
+            }
+            Self::Missed => "An experiment does not count, because its change did not take effect.",
+            Self::Disturbed => {
+                "An experiment does not count, because it disturbed the case that it observed."
+            }
+        }
+    }
+}
+
+/// What the judge has decided about a failure. A run's facts have its rulings, and its plan has
+/// none, so they apply to no other run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Ruling {
+    pub(crate) failure: FailureId,
+    pub(crate) reason: Reason,
+    pub(crate) flaw: Option<Flaw>,
+}
+
+/// One failure of a run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct FailureId {
+    /// The index of its execution's completion in the history.
+    pub(crate) operation: u64,
+    /// Its position among the failures of that execution.
+    pub(crate) position: usize,
+}
+
+impl Ruling {
+    pub(crate) fn apply_to(self, result: &mut CaseResult) {
+        (result.reason, result.flaw) = (self.reason, self.flaw);
+    }
+}
+
+/// One failure of a case in one run, or its success.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct CaseResult {
-    pub(crate) ground: Ground,
+    #[serde(rename = "ground")]
+    pub(crate) reason: Reason,
+    /// If it needs review, why an experiment that might have decided it does not count.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) flaw: Option<Flaw>,
     pub(crate) case: String,
     /// Empty if it passed.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -168,15 +228,30 @@ impl CaseResult {
     pub(crate) const WHOLE: &str = "the test";
     pub(crate) const CHECK: &str = "the check";
 
-    /// The failure of overlapping executions. Which case fails first is a matter of chance.
-    pub(crate) fn of_overlap() -> Self {
-        let (case, message) = (Self::WHOLE.to_owned(), "fails concurrently with itself".to_owned());
-        Self { ground: Ground::Overlap, case, message, is_final: false }
+    /// A result before the recovery, without a message.
+    pub(crate) fn new(case: &str, reason: Reason) -> Self {
+        Self { reason, flaw: None, case: case.to_owned(), message: String::new(), is_final: false }
     }
 
-    /// Whether the test's runner has reported this case.
+    /// The failure of overlapping executions. Which case fails first is a matter of chance.
+    pub(crate) fn of_overlap() -> Self {
+        let message = "fails concurrently with itself".to_owned();
+        Self { message, ..Self::new(Self::WHOLE, Reason::Overlap) }
+    }
+
+    /// Whether a case has its name from the test's runner.
+    pub(crate) fn is_name(case: &str) -> bool {
+        case != Self::WHOLE && case != Self::CHECK
+    }
+
     pub(crate) fn is_named(&self) -> bool {
-        self.case != Self::WHOLE && self.case != Self::CHECK
+        Self::is_name(&self.case)
+    }
+
+    /// The sentences that justify its verdict.
+    pub(crate) fn explanation(&self) -> String {
+        let reason = self.reason.sentence();
+        self.flaw.map_or(reason.to_owned(), |flaw| format!("{reason} {}", flaw.sentence()))
     }
 
     /// The rest of a sentence that begins with "The test".
@@ -185,12 +260,10 @@ impl CaseResult {
         if self.is_named() { format!("failed in {case}: {message}") } else { message.clone() }
     }
 
-    /// Whether the evidence for this result also holds for `other`. A bug stays one if its numbers
-    /// change, but an excuse does not.
-    pub(crate) fn covers(&self, other: &Self) -> bool {
-        let essence = if self.ground.fate() == Fate::Wrong { pattern } else { signature };
+    /// Whether it is the same failure of the same case, apart from its identifiers.
+    pub(crate) fn is_like(&self, other: &Self) -> bool {
         (&self.case, self.is_final) == (&other.case, other.is_final)
-            && essence(&self.message) == essence(&other.message)
+            && signature(&self.message) == signature(&other.message)
     }
 }
 

@@ -30,6 +30,22 @@ pub struct Survey {
     pub(crate) caps: Vec<String>,
 }
 
+impl Survey {
+    /// Whether a point is a request that its receiver syncs. Where no request causes a sync, any
+    /// request to a host that calls no other may be a write.
+    pub(crate) fn is_write(&self, point: &Point) -> bool {
+        let is_sync = |other: &Point| other.kind == PointKind::Sync;
+        let mut all = self.points.iter();
+        if is_sync(point) || point.after_kill_of.is_some() {
+            false
+        } else if all.clone().any(|other| other.causes_sync) {
+            point.causes_sync && all.any(|other| is_sync(other) && other.dest == point.dest)
+        } else {
+            all.all(|other| is_sync(other) || other.src != point.dest)
+        }
+    }
+}
+
 /// One kind of request or sync, at which a fault can be aimed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Point {
@@ -96,11 +112,17 @@ pub enum TestRule {
     NoRecovery,
     /// Each execution runs only this case.
     Only(String),
-    /// This is the hash of an error that a case gets or logs even without faults.
+    /// The whole suite runs, but the fault is aimed at this case.
+    AimsAt(String),
+    /// The sweep, and not the user, lets executions overlap. One takes this long without faults.
+    MayOverlap(Duration),
+    /// This is the hash of an error that a case gets without faults, or of an entry that a case
+    /// logs although it passes.
     Expects(u32),
     /// This is the hash of a message with which a case reports a failed request.
     Honest(u32),
-    /// Control runs have decided this failure.
+    /// The ruling on a failure, in a plan that an earlier version has stored. A replay follows it,
+    /// in order to have the recorded history. A regression test does not.
     Ruled(CaseResult),
     /// From the first time on, the test and its clocks stand still for the second time.
     Held(Duration, Duration),
@@ -108,11 +130,23 @@ pub enum TestRule {
     LosesWrite(u64),
     /// So are all its later writes, until the execution ends.
     StaysCutOff,
+    /// From this time on, the test gets no answer, until the execution ends.
+    CutOff(Duration),
     /// An execution has this timeout instead of the file's.
     Timeout(Duration),
 }
 
 impl TestRule {
+    /// The case that the run is about.
+    pub(crate) fn case(&self) -> Option<&String> {
+        if let Self::Only(case) | Self::AimsAt(case) = self { Some(case) } else { None }
+    }
+
+    /// Whether it describes one version of the test, so that it is outdated after an edit.
+    pub(crate) fn is_learned(&self) -> bool {
+        matches!(self, Self::Fragile | Self::Expects(_) | Self::Honest(_) | Self::Ruled(_))
+    }
+
     /// Its key in the completions of a history, if they have it.
     pub(crate) fn key(&self) -> Option<&'static str> {
         Some(match self {
@@ -125,4 +159,9 @@ impl TestRule {
             _ => return None,
         })
     }
+}
+
+/// FNV-1a. Plans store these hashes, so the function must never change.
+pub(crate) fn stable_hash(text: &str) -> u32 {
+    text.bytes().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193))
 }

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
+use super::kept_fault::KeptFault;
 use super::seed::{Outcome, Seed};
 use crate::executor::{ExecuteError, Executor};
 use crate::plan::{KillStorage, Plan};
@@ -20,8 +21,6 @@ use crate::verdict::Failure;
 /// A measurement ends after this many hits, which give the rate within a factor of two.
 const ENOUGH_HITS: u64 = 8;
 
-/// A fault that is aimed at a request hardly depends on the seed, so this many hits in a row do.
-const PLANNED_HITS: u64 = 3;
 /// A shortened test is given up once it has used this many seeds per hit.
 const MAX_SEEDS_PER_HIT: u64 = 6;
 /// The search gets enough seeds to find the bug with this probability.
@@ -54,7 +53,7 @@ pub struct Calibration {
 impl Calibration {
     /// Finds the shortest version of the replay's origin that often shows `failure`, and measures
     /// its hit rate. Neither a measurement nor the search gets more than `max_seeds`. `progress`
-    /// is called after each run.
+    /// is called after each run. A fault that is aimed at a request needs no measurement.
     ///
     /// # Errors
     /// As [`Executor::for_each`].
@@ -74,6 +73,15 @@ impl Calibration {
             spent: Duration::ZERO,
             seed_length: Duration::ZERO,
         };
+        if KeptFault::of(replay).is_some() {
+            let search = Search { seeds: 1, failure: failure.signs().to_vec() };
+            return Ok(Self {
+                replay: this.replay.with_search(Some(search)),
+                tried: 1,
+                hits: 1,
+                ..this
+            });
+        }
         let run = |plan, executor: &Executor<'_>| Seed::run(plan, failure, executor);
         let mut origin = replay.origin();
         if origin.is_none() {
@@ -97,9 +105,7 @@ impl Calibration {
             executor.for_each(later_seeds(&test, max_seeds), run, |seed| {
                 this.count(&seed);
                 progress(&this);
-                let is_certain =
-                    test.load.is_planned && (this.hits, this.tried) == (PLANNED_HITS, PLANNED_HITS);
-                stop_if(this.hits == ENOUGH_HITS || is_certain || is_given_up(&this))
+                stop_if(this.hits == ENOUGH_HITS || is_given_up(&this))
             })?;
             if this.hits > 0 && !is_given_up(&this) {
                 let seeds = seeds_needed(this.hits, this.tried).min(max_seeds);

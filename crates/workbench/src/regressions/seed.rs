@@ -4,11 +4,10 @@ use std::time::Duration;
 
 use glomers_node::Time;
 
-use crate::executor::{ExecuteError, Executor, Job};
+use crate::executor::{ExecuteError, Executor};
 use crate::plan::Plan;
 use crate::run::CheckedPlan;
-use crate::run::requests::Entry;
-use crate::search::controls::{Choices, Settled};
+use crate::search::judge::{Run, judge_plan};
 use crate::search::sweep::{SeedResult, Verdict};
 use crate::verdict::Failure;
 
@@ -18,8 +17,6 @@ pub(super) struct Seed {
     pub(super) outcome: Outcome,
     pub(super) sentence: String,
     pub(super) virtual_time: Duration,
-    /// The requests of a run that has missed its fault.
-    pub(super) requests: Vec<Entry>,
 }
 
 /// What a seed says about a kept failure. A search has the first of these that any seed has.
@@ -42,12 +39,11 @@ impl Seed {
         kept: &Failure,
         executor: &Executor<'_>,
     ) -> Result<Self, ExecuteError> {
-        let run = |plan: &CheckedPlan| Ok(executor.run(Job::new(plan))?.conclusion);
-        let Settled { plan, run, .. } =
-            Choices::of(&plan).settle(&CheckedPlan::new(plan)?, run, |run| run)?;
-        let is_missed = plan.load.is_planned && run.facts.account.has_missed_trigger();
+        let (seed, judged) = (plan.seed, judge_plan(plan, executor)?);
         // A kept test does not record who chose its load.
-        let result = SeedResult::of(plan.seed, &run, false);
+        let result = SeedResult::of(seed, &judged, false);
+        let Run { plan, conclusion: run, .. } = judged.into_run();
+        let is_missed = plan.load.is_planned && run.facts.account.has_missed_trigger();
         let outcome = match &result.failure {
             Some(failure) if kept.recurs_in(failure) => Outcome::SameFailure,
             Some(_) => Outcome::OtherFailure,
@@ -58,10 +54,8 @@ impl Seed {
             None => Outcome::Unknown,
         };
         let virtual_time = run.ended_at.since(Time::ZERO);
-        let (sentence, requests) = match outcome {
-            Outcome::Missed => (result.omission.unwrap_or_default(), run.facts.account.requests),
-            _ => (result.sentence, Vec::new()),
-        };
-        Ok(Self { plan, outcome, sentence, virtual_time, requests })
+        let sentence =
+            result.omission.filter(|_| outcome == Outcome::Missed).unwrap_or(result.sentence);
+        Ok(Self { plan, outcome, sentence, virtual_time })
     }
 }

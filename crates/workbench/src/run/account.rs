@@ -41,6 +41,9 @@ pub struct Account {
     pub(crate) is_test_isolated: bool,
     #[serde(skip)]
     pub(crate) work: u64,
+    /// The trace hash at the last moment that does not depend on the recovery time.
+    #[serde(skip)]
+    pub(crate) hash_before_recovery: u64,
     #[serde(skip)]
     pub(crate) logs: Logs,
     /// For each host, as of the end of the run.

@@ -45,6 +45,7 @@ use super::nemeses::adversary::pin_tactic;
 use super::nemeses::{ADVERSARY, script, stalling};
 use super::{CheckedPlan, PlanError, registry};
 use crate::plan::episodes::Episodes;
+use crate::plan::service::TestRule;
 use crate::plan::{ClusterFile, FaultScript, Load, Plan, PlannedDelay, PlannedOperation};
 
 /// The latest format. The line `format 1` may be left out.
@@ -103,11 +104,14 @@ pub enum ReplayError {
 impl Replay {
     /// Makes a replay of a plan, without random operations and random faults.
     pub(crate) fn new(plan: Plan) -> Result<Self, PlanError> {
+        // The failures of a test are judged again, with the time that its sweep has allowed.
+        let waits_for_recovery =
+            plan.load.waits_for_recovery && plan.test_rules.contains(&TestRule::Lenient);
         let plan = CheckedPlan::new(Plan {
             operations: Some(plan.operations.unwrap_or_default()),
             nemesis: Vec::new(),
             nemesis_delay: Duration::ZERO,
-            load: Load::default(),
+            load: Load { waits_for_recovery, ..Load::default() },
             durable_roles: BTreeMap::new(),
             episodes: Episodes::default(),
             settings: plan.settings.without(registry::is_of_fault),

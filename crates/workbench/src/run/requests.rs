@@ -46,6 +46,11 @@ pub(crate) struct Entry {
 }
 
 impl Entry {
+    /// The host that has sent this request or reply.
+    pub(crate) fn sender(&self) -> &NodeId {
+        if self.is_reply { &self.dest } else { &self.src }
+    }
+
     /// Whether its name or its shape begins with these words.
     pub(crate) fn has_words(&self, words: &str) -> bool {
         name::begins_with(&self.name, words) || name::begins_with(&self.shape, words)

@@ -71,6 +71,8 @@ pub struct Runner<'a> {
     next_index: u64,
     /// A buffer for encoding an operation.
     record: Vec<u8>,
+    /// See [`Account::hash_before_recovery`].
+    hash_before_recovery: u64,
     lateness: Lateness,
     exits: Vec<ExitReport>,
     failures: Vec<(NodeId, String)>,
@@ -155,6 +157,7 @@ impl<'a> Runner<'a> {
             reseeding: None,
             next_index: 0,
             record: Vec::new(),
+            hash_before_recovery: 0,
             lateness: Lateness::default(),
             exits: Vec::new(),
             failures: Vec::new(),
@@ -213,6 +216,7 @@ impl<'a> Runner<'a> {
             stall_restriction: self.cluster.stall_restriction(&self.world),
             thread_switches: self.cluster.thread_switches(&self.world),
             work: work(&self.world),
+            hash_before_recovery: self.hash_before_recovery,
             restarts: mem::take(&mut self.cluster.restarts),
             commands: self.cluster.command_tallies(&self.world),
             file_uses: self.cluster.file_uses(&self.world),
@@ -243,6 +247,9 @@ impl<'a> Runner<'a> {
         self.operate(&mut generator)?;
         self.nemesis.end_script(self.elapsed());
         self.drain(&mut generator, false)?;
+        if self.plan.liveness.is_zero() {
+            self.hash_before_recovery = self.world.trace_hash();
+        }
         self.finish()
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use glomers_check::{Text, Validity};
 use glomers_world::Journal;
 
-use super::controls::without_faults;
+use super::judge::without_faults;
 use crate::diagnosis::trail::Trail;
 use crate::executor::{Executor, Job};
 use crate::run::CheckedPlan;

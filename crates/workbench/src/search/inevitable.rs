@@ -15,6 +15,7 @@ use glomers_protocol::text::escape;
 use glomers_world::journal::Record;
 use serde::{Deserialize, Serialize};
 
+use super::judge::judge_replay;
 use crate::executor::{ExecuteError, Executor, Job};
 use crate::plan::{Plan, Reseed};
 use crate::run::CheckedPlan;
@@ -251,7 +252,8 @@ fn failures(
     progress: &mut dyn FnMut(),
 ) -> Result<Vec<Failure>, ExecuteError> {
     let run = |plan, executor: &Executor<'_>| {
-        Ok(executor.run(Job::new(&CheckedPlan::new(plan)?))?.conclusion.failure)
+        let plan = CheckedPlan::new(plan)?;
+        Ok(judge_replay(&plan, executor.run(Job::new(&plan))?.conclusion, executor)?.failure)
     };
     let mut failures = Vec::new();
     executor.for_each(plans, run, |failure| {

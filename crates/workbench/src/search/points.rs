@@ -49,15 +49,16 @@ fn is_word(part: &str) -> bool {
 
 /// The distinct requests and syncs between roles, once for each of the `cases` that reaches them.
 /// Without cases, the whole run is one.
-pub(crate) fn points(
+pub(super) fn points(
     hosts: &[PlannedHost],
     entries: &[Entry],
     cases: &[CaseRun],
     words_of: impl Fn(&Entry) -> String,
 ) -> Vec<Point> {
     let (mut known, mut groups) = (BTreeMap::new(), Vec::<Group>::new());
-    let (mut connections, mut seen) = (BTreeMap::<_, (usize, String)>::new(), BTreeSet::new());
-    let first_end = cases.iter().find(|case| case.execution.0 > 0).map(|case| case.execution.1);
+    let (mut connections, mut seen) = (BTreeMap::<_, (usize, String)>::new(), BTreeMap::new());
+    let first_end =
+        cases.iter().find(|case| case.execution.index > 0).map(|case| case.execution.start);
     for (index, entry) in entries.iter().enumerate().filter(|(_, entry)| !entry.is_reply) {
         let (words, mut context, mut position) = (words_of(entry), Context::default(), usize::MAX);
         if entry.kind == PointKind::Request {
@@ -67,16 +68,22 @@ pub(crate) fn points(
             context.after = Some(previous).filter(|it| is_commit && it.contains(' '));
             (position, *count) = (*count, *count + 1);
         }
-        let case = cases.iter().find(|case| (case.start..case.end).contains(&entry.at));
-        context.case = case.filter(|it| it.result.is_named()).map(|it| it.result.case.clone());
+        let candidates = cases.iter().filter(|case| case.period.contains(&entry.at));
+        let case = candidates.clone().min_by_key(|case| case.is_shared);
+        context.case = case.filter(|it| it.is_named() && !it.is_shared).map(|it| it.name.clone());
         let roles = (role(hosts, &entry.src), role(hosts, &entry.dest));
         let request = (entry.kind, roles, words.clone(), context.after.clone());
         let is_later =
             first_end.is_some_and(|end| end <= entry.at) || case.is_none() && !cases.is_empty();
-        if !seen.insert(request.clone()) && is_later {
+        let earlier = *seen.entry(request.clone()).and_modify(|count| *count += 1).or_insert(0);
+        if earlier > 0 && is_later {
             continue;
         }
-        let group = *known.entry((request, context.case.clone())).or_insert_with(|| {
+        let owner = match case.filter(|case| case.is_shared) {
+            Some(case) => Owner::Unknown(case.period.start, earlier % candidates.count()),
+            None => Owner::Known(context.case.clone()),
+        };
+        let group = *known.entry((request, owner)).or_insert_with(|| {
             groups.push(Group { words, context, indices: Vec::new(), last_position: 0 });
             groups.len() - 1
         });
@@ -88,7 +95,8 @@ pub(crate) fn points(
         repetitions.entry(request).or_insert_with(Vec::new).push(*group);
     }
     let mut chosen = Vec::new();
-    let case_count = BTreeSet::from_iter(known.keys().filter_map(|(_, case)| case.as_ref())).len();
+    let case_count =
+        BTreeSet::from_iter(groups.iter().filter_map(|it| it.context.case.as_ref())).len();
     for mut same in repetitions.into_values() {
         same.sort_unstable();
         let is_fixture = case_count > MAX_CASES && same.len() >= case_count;
@@ -107,6 +115,15 @@ pub(crate) fn points(
     }
     chosen.sort_unstable();
     chosen.into_iter().take(MAX_POINTS).map(|(_, group)| groups[group].to_point(entries)).collect()
+}
+
+/// The case of a request.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Owner {
+    Known(Option<String>),
+    /// Several cases share the period with this start. The occurrences of a request are dealt to as
+    /// many groups, so that faults still meet different cases.
+    Unknown(Duration, usize),
 }
 
 /// The entries of one point.
@@ -192,6 +209,6 @@ pub(super) fn covers(hosts: &[PlannedHost], point: &Point, other: &Point) -> boo
     key(point) == key(other) && name::begins_with(&other.words, &point.words)
 }
 
-pub(super) fn role<'a>(hosts: &'a [PlannedHost], name: &NodeId) -> &'a str {
+pub(crate) fn role<'a>(hosts: &'a [PlannedHost], name: &NodeId) -> &'a str {
     hosts.iter().find(|host| host.name == *name).map_or("", |host| &host.role)
 }

@@ -35,14 +35,13 @@ use std::cell::Cell;
 use std::fmt;
 use std::ops::ControlFlow;
 
-use glomers_check::Validity;
 use glomers_world::LinkDelay;
 
 use self::passes::{FIRST_PASSES, PASSES, Pass, Position};
 use self::scenario::Scenario;
 use self::trials::{Trials, Tried};
 pub use self::tried::TriedRun;
-use super::controls::Choices;
+use super::judge::{Policy, Run, judge};
 use crate::executor::{ExecuteError, Executor, Finished, Job};
 use crate::plan::Plan;
 use crate::run::CheckedPlan;
@@ -228,8 +227,8 @@ impl Shrinker {
         executor: &Executor<'_>,
         progress: &mut dyn FnMut(Progress),
     ) -> Result<(Shrunk, TriedRun), ExecuteError> {
-        let choices = self.replay.origin().as_ref().map(Choices::of).unwrap_or_default();
-        let run = |plan, executor: &Executor<'_>| try_plan(plan, choices, executor);
+        let policy = Policy::of_replay(&self.replay);
+        let run = |plan, executor: &Executor<'_>| try_plan(plan, policy, executor);
         self.run_with(progress, &mut |plans, see| executor.for_each(plans, run, see))
     }
 
@@ -329,23 +328,27 @@ impl Shrinker {
 /// not shrink to a late one.
 pub(crate) fn try_plan(
     plan: Plan,
-    choices: Choices<'_>,
+    policy: Policy,
     executor: &Executor<'_>,
 ) -> Result<TriedRun, ExecuteError> {
     let plan = CheckedPlan::new(plan)?;
     let Finished { conclusion, history } = executor.run(Job::new(&plan).with_history())?;
     let work = Cell::new(conclusion.facts.account.work);
-    let is_excused = conclusion.failure.is_some() && {
-        let control = |plan: &CheckedPlan| {
-            let run = executor.run(Job::new(plan))?.conclusion;
-            work.update(|work| work + run.facts.account.work);
-            Ok(run)
-        };
-        let decisive = choices.review(&plan, &conclusion, control, |run| run)?.replacement;
-        decisive.is_some_and(|(_, run)| run.validity == Validity::Valid)
+    let execute = |plan| {
+        let control = Run::execute(plan, executor)?;
+        work.update(|work| work + control.conclusion.facts.account.work);
+        Ok(control)
     };
-    let run =
-        if is_excused { TriedRun::default() } else { TriedRun::new(&plan, conclusion, &history) };
+    // The run must fail by itself, since it may become the result.
+    let run = Run { plan, conclusion, record: () };
+    let run = judge(run, policy.for_one_run(), &execute)?.into_run();
+    let is_excused = run.conclusion.failure.is_some()
+        && judge(run.clone(), policy, &execute)?.run().conclusion.failure.is_none();
+    let run = if is_excused {
+        TriedRun::default()
+    } else {
+        TriedRun::new(&run.plan, run.conclusion, &history)
+    };
     Ok(TriedRun { work: work.get(), ..run })
 }
 

@@ -8,7 +8,7 @@
 //! - `strategies`: the table of the ways to look for bugs; `turn` and `swarm`: their shared steps;
 //! - `behavior`: what a run did, as a set of features, and an estimate of what is still unseen;
 //! - `goals`: the nodes' assertions that must hold in at least one run;
-//! - `cases`: the fates of a test program's cases, and the rows to review;
+//! - `cases`: the verdicts on a test program's cases, and the rows to review;
 //! - `doubts`: the seeds that are unknown, or valid only with an excuse;
 //! - `report`: the failures in groups, and the verdict; `effects`: what each strategy did;
 //! - `coverage` and `grid`: the planned runs that were tried;
@@ -51,7 +51,7 @@ pub use self::limits::Swarm;
 pub use self::released::{sweep, vary, with_default_faults};
 pub use self::report::{Group, Report};
 pub use self::seed::Seed;
-use super::judge::is_inconclusive;
+use super::judge::{Judged, Replacement, is_inconclusive};
 use crate::plan::cases::CaseResult;
 use crate::run::account::CommandTally;
 use crate::run::nemeses::STALL;
@@ -63,7 +63,7 @@ use crate::workloads::test_program::ALLOWED_FAILURES;
 
 /// Increases whenever the same options and seed give a different run or verdict than in an earlier
 /// release. Results of different generations must not be counted together.
-pub const GENERATION: u32 = 5;
+pub const GENERATION: u32 = 6;
 
 /// The outcome of one run of a sweep.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -191,10 +191,17 @@ impl SeedResult {
     /// The result of a run with this seed.
     pub fn new(seed: u64, variation: String, conclusion: &Conclusion, behavior: Behavior) -> Self {
         let is_varied = !variation.is_empty();
-        Self { variation, behaviour: behavior, ..Self::of(seed, conclusion, is_varied) }
+        Self { variation, behaviour: behavior, ..Self::of_run(seed, conclusion, is_varied) }
     }
 
-    pub(crate) fn of(seed: u64, conclusion: &Conclusion, is_varied: bool) -> Self {
+    /// The result of a seed. No search makes one in another way, or changes its verdict.
+    pub(crate) fn of<T>(seed: u64, judged: &Judged<T>, is_varied: bool) -> Self {
+        let result = Self::of_run(seed, &judged.run().conclusion, is_varied);
+        let has_waited = judged.replacement() == Some(&Replacement::LongerWait);
+        Self { recovered_slowly: has_waited && result.validity == Verdict::Valid, ..result }
+    }
+
+    fn of_run(seed: u64, conclusion: &Conclusion, is_varied: bool) -> Self {
         let is_inconclusive = is_inconclusive(conclusion, is_varied);
         let sentence = match conclusion.headline {
             None if is_inconclusive => {

@@ -151,15 +151,17 @@ impl Trial {
                 (1..=count as u32).map(|index| PlannedOperation { at: at(index), ..execution(0) });
             plan.operations.get_or_insert_default().extend(further);
         }
-        let alone = self.point.as_ref().map(|it| &it.context).filter(|it| it.alone.is_some());
-        plan.test_rules.extend(alone.and_then(|it| it.case.clone()).map(TestRule::Only));
+        if let Some(Point { context, .. }) = &self.point {
+            let rule = if context.alone.is_some() { TestRule::Only } else { TestRule::AimsAt };
+            plan.test_rules.extend(context.case.clone().map(rule));
+        }
         plan.test_rules.insert(TestRule::EndsEarly);
         plan.test_rules.extend(self.outage().map(|_| TestRule::Outage));
         plan
     }
 
     /// Aims at an occurrence of the point among these requests, which may be on other hosts.
-    pub(super) fn retarget(&mut self, hosts: &[PlannedHost], requests: &[Entry]) -> Option<()> {
+    pub(super) fn aim_again(&mut self, hosts: &[PlannedHost], requests: &[Entry]) -> Option<()> {
         let old = self.point.as_mut()?;
         let words = |entry: &Entry| {
             if entry.has_words(&old.words) { old.words.clone() } else { entry.name.clone() }

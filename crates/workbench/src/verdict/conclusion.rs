@@ -21,6 +21,7 @@ use crate::plan::{FaultScript, Plan};
 use crate::run::{Ended, Ending};
 
 /// How a run ended, its verdict and its metrics.
+#[derive(Clone)]
 pub struct Conclusion {
     /// How it ended.
     pub ending: Ending,
@@ -139,7 +140,13 @@ impl Conclusion {
         if let Some(headline) = &mut headline {
             headline.errors = warnings::error_texts(&replies);
         }
-        let sentence = sentence::verdict(plan, &ending, &results, headline.as_ref());
+        let sentence = sentence::verdict(
+            plan,
+            &results.facts,
+            results.validity,
+            results.counts,
+            headline.as_ref(),
+        );
         Ok(Self {
             ending,
             ended_at,

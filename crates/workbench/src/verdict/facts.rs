@@ -11,6 +11,7 @@ use glomers_world::{Deviation, ModelLimit, StuckThread};
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::findings::shortened;
+use crate::plan::cases::Ruling;
 use crate::run::account::Account;
 
 /// Everything on which the verdict on a run or a history depends.
@@ -23,6 +24,9 @@ pub struct Facts {
     pub end: End,
     /// What each checker reported. A part may have several checks.
     pub checks: Vec<Check>,
+    /// What experiments have shown about the failures of a test program.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub rulings: Vec<Ruling>,
     pub(crate) account: Account,
     pub(crate) limits: Vec<Limit>,
     /// The hosts that exited and stayed down, in that order.

@@ -38,7 +38,7 @@ const FIRST_WINDOW_NS: u64 = 1_000_000;
 /// let summary = perf.summary();
 /// assert_eq!((summary.ok.count, summary.ok.max_ms), (1, 2.0));
 /// ```
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Perf {
     window_ns: u64,
     /// Time stamp of the latest entry.
@@ -49,7 +49,7 @@ pub struct Perf {
 }
 
 /// The statistics of one function, such as `read`.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Function {
     /// Its name.
     pub name: Name,
@@ -58,7 +58,7 @@ pub struct Function {
 }
 
 /// The statistics of one function's operations with one outcome.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Outcome {
     /// How many completed in each window of time.
     pub completions: Vec<u32>,
@@ -69,7 +69,7 @@ pub struct Outcome {
 }
 
 /// One value for each way in which an operation ends.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct ByOutcome<T> {
     /// It happened.
     pub ok: T,

@@ -2,11 +2,10 @@
 
 use glomers_check::{Finding, RemarkKind, Validity};
 
-use super::facts::Policy;
+use super::facts::{End, Facts, Policy};
 use super::findings::take_with_count;
-use super::results::Results;
+use super::run_facts::OperationCounts;
 use crate::plan::Plan;
-use crate::run::Ending;
 use crate::text::{bounded, count, grouped};
 
 /// The maximum length of the line that the sentence quotes.
@@ -34,18 +33,18 @@ fn first_line(finding: &Finding) -> &str {
 /// The verdict in one sentence. It quotes the first line of the headline.
 pub(super) fn verdict(
     plan: &Plan,
-    ending: &Ending,
-    results: &Results,
+    facts: &Facts,
+    validity: Validity,
+    counts: OperationCounts,
     headline: Option<&Finding>,
 ) -> String {
-    let counts = results.counts;
     let nodes = count(plan.nodes.len() as u64, "node");
-    let noun = if results.facts.policy == Policy::Test { "execution" } else { "operation" };
+    let noun = if facts.policy == Policy::Test { "execution" } else { "operation" };
     let operations =
         format!("{} on {nodes}", count(counts.invoked, &format!("{} {noun}", plan.workload)));
     let some_ok = || format!("{operations}, {} of them ok", grouped(counts.ok));
-    let is_interrupted = matches!(ending, Ending::Interrupted { .. });
-    let verdict = match (results.validity, headline) {
+    let is_interrupted = facts.end == End::Interrupted;
+    let verdict = match (validity, headline) {
         (_, Some(headline)) => bounded(first_line(headline).to_owned(), MAX_BYTES),
         (_, None) if counts.invoked == 0 && is_interrupted => {
             return "The run was interrupted before any operation completed.".to_owned();

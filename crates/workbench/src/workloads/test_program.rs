@@ -14,16 +14,17 @@ use glomers_check::registry::Entry;
 use glomers_node::Time;
 use serde_json::json;
 
-use self::checker::Executions;
-pub(crate) use self::checker::{ALLOWED_FAILURES, CLOSED_PORT, grouped_messages, outcome, whole};
+pub(crate) use self::checker::{
+    ALLOWED_FAILURES, CLOSED_PORT, Executions, grouped_messages, outcome, whole,
+};
 use self::completion::{RETRIED, is_retried};
 use self::released::{ALLOWED_TO_FAIL, LISTED};
 use super::prelude::*;
-use crate::plan::PlannedOperation;
-use crate::plan::cases::{CaseRequest, Fate};
+use crate::plan::cases::{CaseRequest, CaseVerdict};
 use crate::plan::cluster_file::TEST;
 use crate::plan::cluster_file::definition::{self, TestOptions};
 use crate::plan::service::TestRule;
+use crate::plan::{Behavior, PlannedOperation};
 
 pub(super) static DEFINITION: Definition = Definition {
     name: TEST,
@@ -196,8 +197,9 @@ impl Client for Launcher {
     fn invoke(&self, connection: Connection, mut operation: Operation) -> Completion {
         let (options, revision) = (self.options.clone(), self.revision);
         let is_run = operation.f == RUN.name;
-        let allowance =
-            (options.allows_failure && (is_run || revision >= 5)).then_some(ALLOWED_TO_FAIL);
+        let allowance = (options.allows_failure
+            && (is_run || Behavior::CHECK_ALLOWED_TO_FAIL.is_in(revision)))
+        .then_some(ALLOWED_TO_FAIL);
         let keys = self.rules.iter().filter_map(TestRule::key).chain(allowance);
         operation.extra.extend(keys.map(|key| (key.into(), true.into())));
         let mut request =
@@ -213,15 +215,17 @@ impl Client for Launcher {
         }
         Box::pin(async move {
             let (rpc, body) = match is_run {
-                true if revision >= 6 => (&RUN_CASES, json!({ "cases": request })),
+                true if Behavior::TEST_CASES.is_in(revision) => {
+                    (&RUN_CASES, json!({ "cases": request }))
+                }
                 true => (&RUN, json!({})),
                 false => (&CHECK, json!({})),
             };
             let reply = connection.call(rpc, &body, timeout).await;
             let mut completion = complete(operation, reply.map(|_| Value::Nil), false);
-            if revision < 6
+            if !Behavior::TEST_CASES.is_in(revision)
                 && !completion.is_ok()
-                && options.accepts(&whole(&completion), Fate::Wrong)
+                && options.accepts(&whole(&completion), CaseVerdict::Wrong)
             {
                 completion.extra.push((LISTED.into(), true.into()));
             }

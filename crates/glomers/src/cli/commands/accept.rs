@@ -4,7 +4,7 @@ use std::fs;
 
 use clap::Args;
 use glomers_protocol::text::escape;
-use glomers_workbench::internal::Fate;
+use glomers_workbench::internal::CaseVerdict;
 
 use crate::cli::args::store::StoreArgument;
 use crate::cli::cluster::{accepted_path, read_accepted};
@@ -50,8 +50,8 @@ impl AcceptArguments {
         let (old, known) = read_accepted(&cluster)?;
         let (mut added, mut report) = (String::new(), String::new());
         for (number, row) in (1..).zip(&rows) {
-            let is_chosen =
-                self.rows.contains(&number) || self.rows.is_empty() && row.fate == Fate::Review;
+            let is_chosen = self.rows.contains(&number)
+                || self.rows.is_empty() && row.verdict == CaseVerdict::Review;
             let new =
                 Vec::from_iter(row.entries.iter().filter(|it| is_chosen && !known.contains(it)));
             if !new.is_empty() {

@@ -8,6 +8,7 @@ use clap::Args;
 use glomers_check::Mode;
 use glomers_protocol::text::{count, escape_lines};
 use glomers_workbench::executor::Finished;
+use glomers_workbench::internal::KeptFault;
 use glomers_workbench::plan::span::Span;
 use glomers_workbench::regressions::{self, Calibration, FOLDER, fails};
 use glomers_workbench::run::replay::Replay;
@@ -118,6 +119,12 @@ impl KeepArguments {
 /// Says how reliable the test is, and what it costs. `elapsed` is the time of the calibration.
 fn describe_search(calibration: &Calibration, elapsed: Duration) -> String {
     let Calibration { replay, tried, hits, other_failure, time_limit, .. } = calibration;
+    if let Some(fault) = KeptFault::of(replay) {
+        return escape_lines(&format!(
+            "The test finds the {fault} again, and tries its fault there, so it still applies \
+             after the code has changed.\n"
+        ));
+    }
     let advice = "Raise --max-seeds, or keep a run of a test that fails more often.";
     if *hits == 0 {
         let reason = match tried {

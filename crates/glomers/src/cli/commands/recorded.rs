@@ -9,6 +9,7 @@ use clap::Args;
 use glomers_check::{Mode, Operation};
 use glomers_protocol::text::{count, escape, escape_lines};
 use glomers_workbench::executor::{ExecuteError, Executor, Finished, Job};
+use glomers_workbench::internal::judge_replay;
 use glomers_workbench::plan::{ClusterFile, FaultScript};
 use glomers_workbench::regressions::fails;
 use glomers_workbench::run::nemeses::script;
@@ -203,7 +204,8 @@ pub(crate) fn reproduce(
     let bar = Bar::new(command, Some(SEEDS), "replaying: {pos} of {len} seeds tried");
     let attempt = |offset: u64, executor: &Executor<'_>| {
         let replay = recorded.with_seed(recorded.plan().seed.wrapping_add(offset));
-        let run = executor.run(Job::new(replay.checked()).with_history())?;
+        let mut run = executor.run(Job::new(replay.checked()).with_history())?;
+        run.conclusion = judge_replay(replay.checked(), run.conclusion, executor)?;
         bar.advance();
         Ok((replay, run))
     };

@@ -6,6 +6,7 @@ use std::path::Path;
 
 use glomers_check::Validity;
 use glomers_protocol::text::{count, escape, list};
+use glomers_workbench::internal::KeptFault;
 use glomers_workbench::plan::{ClusterFile, Date};
 use glomers_workbench::regressions::{self, FOLDER, Regression, RegressionResult};
 use glomers_workbench::verdict::Tally;
@@ -76,7 +77,10 @@ pub(super) fn run_all(
     }
     drop(bar);
     output::print(&lines)?;
-    if let Some(test) = kept.iter().find(|test| test.replay.search_seeds() == 0) {
+    if let Some(test) = kept
+        .iter()
+        .find(|test| test.replay.search_seeds() == 0 && KeptFault::of(&test.replay).is_none())
+    {
         output::note(&format!(
             "warning: an exact replay may pass after a change of timing, although its bug is \
              still there. To add a search, run `{}` on the broken program.",
@@ -113,7 +117,7 @@ pub(super) fn run_all(
 /// Prints one warning for each reason why replays may differ from their recorded runs.
 fn warn_if_different(kept: &[Regression], settings: &Settings) {
     let mut paths: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for test in kept {
+    for test in kept.iter().filter(|test| KeptFault::of(&test.replay).is_none()) {
         if let Some(reason) = reason_to_differ(&test.replay, &settings.program) {
             paths.entry(reason).or_default().push(shell::path(&test.path));
         }
@@ -129,8 +133,16 @@ fn warn_if_different(kept: &[Regression], settings: &Settings) {
 /// The result of a test, with a second line if it needs an explanation.
 fn describe(test: &Regression, result: &RegressionResult) -> String {
     let path = shell::path(&test.path);
-    let run = result.seed.map_or("the replay".to_owned(), |seed| format!("seed {seed}"));
+    let is_aimed = KeptFault::of(&test.replay).is_some();
+    let run = match result.seed {
+        None => "the replay".to_owned(),
+        Some(_) if is_aimed => "the run below".to_owned(),
+        Some(seed) => format!("seed {seed}"),
+    };
     match result.validity {
+        Validity::Valid if is_aimed => {
+            format!("passes  {path}\n        {}\n", escape(&result.sentence))
+        }
         Validity::Valid if test.replay.search_seeds() == 0 => {
             format!("passes  {path}\n        as an exact replay only\n")
         }

@@ -52,6 +52,7 @@ pub(crate) struct SweepArguments {
     seeds: Range<u64>,
 
     /// Run seeds until this much real time has passed, such as 10m, and give a verdict on those.
+    /// A service gets none until each of its writes has had one fault.
     #[arg(long, value_name = "TIME", value_parser = values::positive_seconds)]
     budget: Option<Duration>,
 

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::plan::cases::{CaseResult, Fate};
+use crate::plan::cases::{CaseResult, CaseVerdict};
 use crate::plan::document::Mistake;
 use crate::similarity::signature;
 
@@ -23,8 +23,8 @@ pub struct Accepted {
 const ANY_TEXT: char = '…';
 
 impl Accepted {
-    pub(crate) fn new(cases: Vec<String>, message: &str, fate: Fate) -> Self {
-        Self { cases, message: signature(message), even_if_wrong: fate == Fate::Wrong }
+    pub(crate) fn new(cases: Vec<String>, message: &str, verdict: CaseVerdict) -> Self {
+        Self { cases, message: signature(message), even_if_wrong: verdict == CaseVerdict::Wrong }
     }
 
     /// Any failure with this text in its message.
@@ -50,9 +50,13 @@ impl Accepted {
             .failure)
     }
 
-    /// Whether it excuses a failure that would otherwise have this fate.
-    pub(crate) fn covers(&self, CaseResult { case, message, .. }: &CaseResult, fate: Fate) -> bool {
-        (fate == Fate::Review || fate == Fate::Wrong && self.even_if_wrong)
+    /// Whether it excuses a failure that would otherwise have this verdict.
+    pub(crate) fn covers(
+        &self,
+        CaseResult { case, message, .. }: &CaseResult,
+        verdict: CaseVerdict,
+    ) -> bool {
+        (verdict == CaseVerdict::Review || verdict == CaseVerdict::Wrong && self.even_if_wrong)
             && self.cases.iter().any(|pattern| matches(pattern, case))
             && (matches(&self.message, message) || matches(&self.message, &signature(message)))
     }
@@ -83,27 +87,31 @@ mod tests {
 
     #[test]
     fn accepting_an_error_hides_no_other_answer() {
-        let entry = Accepted::new(vec!["pay".to_owned()], "order-1: 503 != 200", Fate::Review);
-        for (case, message, fate, is_covered) in [
-            ("pay", "order-2: 503 != 200", Fate::Review, true),
-            ("pay", "order-2: 503 != 200", Fate::Wrong, false),
-            ("pay", "order-1: 400 != 200", Fate::Review, false),
-            ("pay twice", "order-1: 503 != 200", Fate::Review, false),
+        let entry =
+            Accepted::new(vec!["pay".to_owned()], "order-1: 503 != 200", CaseVerdict::Review);
+        for (case, message, verdict, is_covered) in [
+            ("pay", "order-2: 503 != 200", CaseVerdict::Review, true),
+            ("pay", "order-2: 503 != 200", CaseVerdict::Wrong, false),
+            ("pay", "order-1: 400 != 200", CaseVerdict::Review, false),
+            ("pay twice", "order-1: 503 != 200", CaseVerdict::Review, false),
         ] {
             let result = CaseResult {
                 case: case.into(),
                 message: message.into(),
                 ..CaseResult::of_overlap()
             };
-            assert_eq!(entry.covers(&result, fate), is_covered, "{result:?}");
-            assert_eq!(Accepted::containing("503").covers(&result, fate), message.contains("503"));
+            assert_eq!(entry.covers(&result, verdict), is_covered, "{result:?}");
+            assert_eq!(
+                Accepted::containing("503").covers(&result, verdict),
+                message.contains("503")
+            );
         }
     }
 
     #[test]
     fn any_text_is_read_as_it_was_written() {
         let text: String = ('\0'..='ÿ').collect();
-        let entry = Accepted::new(vec![text.clone()], &text, Fate::Wrong);
+        let entry = Accepted::new(vec![text.clone()], &text, CaseVerdict::Wrong);
         assert_eq!(Accepted::parse(&entry.to_string()), Ok(vec![entry]));
         assert_eq!(Accepted::parse("\n[[failure]]\nmesage = ''").expect_err("a typo").line, 3);
     }

@@ -11,7 +11,7 @@ use glomers_world::MachineModel;
 
 use super::accepted::Accepted;
 use super::template::Template;
-use crate::plan::cases::{CaseResult, Fate};
+use crate::plan::cases::{CaseResult, CaseVerdict};
 use crate::plan::document::Mistake;
 
 /// How long a server may take to become ready, unless its file says otherwise.
@@ -108,10 +108,10 @@ pub(crate) struct TestOptions {
 }
 
 impl TestOptions {
-    /// Whether the user has accepted a failure that would otherwise have this fate.
-    pub(crate) fn accepts(&self, result: &CaseResult, fate: Fate) -> bool {
+    /// Whether the user has accepted a failure that would otherwise have this verdict.
+    pub(crate) fn accepts(&self, result: &CaseResult, verdict: CaseVerdict) -> bool {
         let allowed = self.allowed.iter().filter(|_| result.case != CaseResult::CHECK);
-        allowed.chain(&self.accepted).any(|entry| entry.covers(result, fate))
+        allowed.chain(&self.accepted).any(|entry| entry.covers(result, verdict))
     }
 }
 

@@ -19,6 +19,7 @@ mod run;
 mod words;
 
 use std::fmt;
+use std::ops::Range;
 use std::time::Duration;
 
 pub(super) use events::Event;
@@ -34,6 +35,7 @@ use super::rules::NthMessage;
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, Plan};
 use crate::run::cluster::DiskFault;
+use crate::run::requests::Entry;
 
 /// A one-line description of scripts.
 pub const DOC: &str = "a file that lists faults and their times, for --nemesis-script FILE";
@@ -217,7 +219,22 @@ pub(crate) enum TriggerEvent {
     Sync,
 }
 
+impl TriggerEvent {
+    /// Whether it is this request or reply, if the trigger's node has sent that.
+    pub(crate) fn is_request(&self, entry: &Entry) -> bool {
+        let Self::Request { is_reply, words, peer } = self else { return false };
+        let receiver = if entry.is_reply { &entry.src } else { &entry.dest };
+        (*is_reply, peer) == (entry.is_reply, receiver) && entry.has_words(words)
+    }
+}
+
 impl Statement {
+    /// When its fault is active. With a trigger, the times count from that event.
+    pub(crate) fn period(&self) -> Range<Duration> {
+        let (Start::At(start) | Start::When { after: start, .. }) = self.start;
+        start..start + self.lasts.unwrap_or_default()
+    }
+
     /// Removes a node from the statement. Returns `false` if nothing is left of the statement.
     pub(crate) fn leave_out(&mut self, node: &NodeId) -> bool {
         if let Start::When { trigger, .. } = &self.start

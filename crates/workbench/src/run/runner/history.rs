@@ -13,6 +13,9 @@ use crate::run::{Event, RunError, operation_record};
 impl Runner<'_> {
     pub(super) fn record_step(&mut self, mut step: Step) -> Result<(), RunError> {
         let at = self.elapsed();
+        if step.has_begun && !self.plan.liveness.is_zero() {
+            self.hash_before_recovery = self.world.trace_hash();
+        }
         if self.clients.busy_count() > 0 {
             self.nemesis.observe_operation();
         }

@@ -37,14 +37,13 @@ pub(super) struct Contact {
     /// The time and the connection of each write of the test, in the whole run.
     pub(super) writes: Vec<(Time, u64)>,
     pub(super) answers: Vec<Time>,
-    failures: Vec<Failure>,
+    failures: Vec<FailedRequest>,
     /// The long waits that have ended with a reply, each with its start.
-    waits: Vec<(Time, Failure)>,
+    waits: Vec<(Time, FailedRequest)>,
 }
 
-/// A failed request.
 #[derive(Debug, Clone)]
-pub(super) struct Failure {
+pub(super) struct FailedRequest {
     /// When the test could notice.
     pub(super) at: Time,
     /// The index of the write that began the request, or would have.
@@ -77,8 +76,8 @@ impl Link {
         self.asked_at.filter(|at| *at + MIN_WAIT <= end)
     }
 
-    fn failure(&self, at: Time) -> Failure {
-        Failure { at, write: self.write, kind: self.kind.clone() }
+    fn failure(&self, at: Time) -> FailedRequest {
+        FailedRequest { at, write: self.write, kind: self.kind.clone() }
     }
 }
 
@@ -141,16 +140,27 @@ impl Contact {
     }
 
     /// The requests that failed in a period or were overdue at its end, in no order.
-    pub(super) fn failures(&self, start: Time, end: Time) -> impl Iterator<Item = Failure> {
+    pub(super) fn failures(&self, start: Time, end: Time) -> impl Iterator<Item = FailedRequest> {
         let abandoned =
             self.links.values().filter(move |it| !it.is_broken && it.abandoned(end).is_some());
         let abandoned =
             abandoned.map(move |it| it.failure(it.closed_by_test.unwrap_or(end).min(end)));
         let overdue =
             self.waits.iter().filter(move |(since, it)| *since + MIN_WAIT <= end && end < it.at);
-        let overdue = overdue.map(move |(_, it)| Failure { at: end, ..it.clone() });
+        let overdue = overdue.map(move |(_, it)| FailedRequest { at: end, ..it.clone() });
         let all = self.failures.iter().cloned().chain(abandoned).chain(overdue);
         all.filter(move |it| start < it.at && it.at <= end)
+    }
+
+    /// The connections on which the test waits for a reply that is not a refusal.
+    pub(super) fn waiting(&self) -> impl Iterator<Item = u64> {
+        let is_waiting = |link: &Link| {
+            link.asked_at.is_some()
+                && link.closed_by_test.is_none()
+                && !(link.is_broken || link.is_spoiled)
+                && link.write < self.writes.len()
+        };
+        self.links.iter().filter(move |(_, link)| is_waiting(link)).map(|(number, _)| *number)
     }
 
     /// The exact time of what happened at about this time of the launcher, if anything did.
@@ -194,7 +204,7 @@ impl Contact {
                 link.asked_at = (link.in_flight > 0).then_some(now);
                 if link.is_spoiled {
                     let kind = format!("{} {}", link.kind, link.refusal);
-                    self.failures.push(Failure { kind, ..link.failure(now) });
+                    self.failures.push(FailedRequest { kind, ..link.failure(now) });
                 } else {
                     self.answers.push(now);
                 }

@@ -1,5 +1,6 @@
-//! What a control run does to the test itself: holds it, or loses its requests.
+//! What an experiment does to the test itself: holds it, or loses its requests.
 
+use std::cell::RefCell;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -8,7 +9,7 @@ use glomers_protocol::NodeId;
 use glomers_world::internal::{reset_connection, thaw};
 use glomers_world::{Partition, RuleId, World};
 
-use super::contact::{CLOCK_ERROR, DATAGRAMS};
+use super::contact::{CLOCK_ERROR, Contact, DATAGRAMS};
 use crate::plan::Plan;
 use crate::plan::cluster_file::TEST;
 use crate::plan::service::TestRule;
@@ -18,10 +19,13 @@ pub(super) struct Restraint {
     /// When the test stands still.
     hold: Option<Range<Time>>,
     /// The next end of that period.
-    pub(super) due: Option<Time>,
+    hold_due: Option<Time>,
+    /// When the test is to be cut off.
+    cut_due: Option<Time>,
     /// The indices of the writes that are still to be lost.
     lost: Range<usize>,
-    has_lost: bool,
+    /// When the test has lost a request.
+    pub(super) losses: Vec<Time>,
     /// Datagrams have no connection to reset, so these links are cut.
     links: Vec<(NodeId, NodeId)>,
     cut: Option<RuleId>,
@@ -35,41 +39,58 @@ impl Restraint {
             match *rule {
                 TestRule::Held(at, lasts) => {
                     restraint.hold = Some(origin + at..origin + at + lasts);
-                    restraint.due = Some(origin + at);
+                    restraint.hold_due = Some(origin + at);
                 }
                 TestRule::LosesWrite(index) => {
                     restraint.lost = index as usize..(index as usize).saturating_add(1);
                 }
                 TestRule::StaysCutOff => restraint.lost.end = usize::MAX,
+                TestRule::CutOff(at) => restraint.cut_due = Some(origin + at),
                 _ => {}
             }
         }
         restraint
     }
 
-    /// Call it after each turn, with the connection of each of the test's writes.
-    pub(super) fn act(&mut self, world: &mut World, write: impl Fn(usize) -> Option<u64>) {
-        while let Some(connection) = self.lost.clone().next().and_then(&write) {
-            (self.lost.start, self.has_lost) = (self.lost.start + 1, true);
-            if connection != DATAGRAMS {
-                reset_connection(world, connection);
-            } else if self.cut.is_none() {
-                self.cut = Some(world.install_rule(Partition::directed(self.links.clone())));
-            }
+    /// When it must [`act`](Self::act) at the latest.
+    pub(super) fn due(&self) -> Option<Time> {
+        self.hold_due.into_iter().chain(self.cut_due).min()
+    }
+
+    /// Call it after each turn.
+    pub(super) fn act(&mut self, world: &mut World, contact: &RefCell<Contact>) {
+        if let Some(due) = self.cut_due.take_if(|due| *due <= world.now()) {
+            self.lost = contact.borrow().writes.partition_point(|(at, _)| *at < due)..usize::MAX;
+            let waiting: Vec<u64> = contact.borrow().waiting().collect();
+            waiting.into_iter().for_each(|connection| self.lose(connection, world));
         }
-        let Some(due) = self.due.take_if(|due| *due <= world.now()) else { return };
+        let write = |index: usize| contact.borrow().writes.get(index).copied();
+        while let Some((_, connection)) = self.lost.clone().next().and_then(write) {
+            self.lost.start += 1;
+            self.lose(connection, world);
+        }
+        let Some(due) = self.hold_due.take_if(|due| *due <= world.now()) else { return };
         let Some((hold, host)) = self.hold.as_ref().zip(world.find(&TEST.into())) else { return };
         if due < hold.end {
             world.pause(host);
-            self.due = Some(hold.end);
+            self.hold_due = Some(hold.end);
         } else {
             thaw(world, host, hold.end.since(hold.start));
         }
     }
 
+    fn lose(&mut self, connection: u64, world: &mut World) {
+        self.losses.push(world.now());
+        if connection != DATAGRAMS {
+            reset_connection(world, connection);
+        } else if self.cut.is_none() {
+            self.cut = Some(world.install_rule(Partition::directed(self.links.clone())));
+        }
+    }
+
     /// Ends the losses, if they have begun, because no execution is in progress anymore.
     pub(super) fn reconnect(&mut self, world: &mut World) {
-        if self.has_lost {
+        if !self.losses.is_empty() {
             self.lost = 0..0;
         }
         if let Some(rule) = self.cut.take() {

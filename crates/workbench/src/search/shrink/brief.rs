@@ -5,7 +5,7 @@ use glomers_check::{FindingKind, Operation};
 use super::passes::PASSES;
 use super::{PassCounts, Progress, Shrinker, Shrunk, TriedRun, try_plan};
 use crate::executor::{ExecuteError, Executor};
-use crate::search::controls::Choices;
+use crate::search::judge::Policy;
 
 /// The passes, which leave the nodes and the options as they are. Each may go on until all runs
 /// have done this much work. The one stall has the line of a race, so it is worth the most.
@@ -32,11 +32,11 @@ pub fn shrink_briefly(
     executor: &Executor<'_>,
     progress: &mut dyn FnMut(Progress),
 ) -> Result<Shrunk, ExecuteError> {
-    let choices = shrinker.replay.origin().as_ref().map(Choices::of).unwrap_or_default();
+    let policy = Policy::of_replay(&shrinker.replay);
     let has_served = |run: &TriedRun| run.history.iter().any(Operation::is_ok);
     let must_serve = has_served(&shrinker.smallest.run);
     let run = |plan, executor: &Executor<'_>| {
-        let mut run = try_plan(plan, choices, executor)?;
+        let mut run = try_plan(plan, policy, executor)?;
         // "The nodes never served a request" would suggest another kind of mistake.
         if must_serve && !has_served(&run) {
             run.attempt.failure.take_if(|it| it.kinds().any(|kind| kind == FindingKind::Recovery));

@@ -2,25 +2,31 @@
 //! number, the options and the probe, so shards agree.
 
 use std::collections::BTreeSet;
-use std::ops::ControlFlow;
+use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
 
 use glomers_check::internal::CompactSort;
 
-use super::SeedResult;
 use super::coverage::{PlanSize, ServiceResult, TrialResult};
 use super::effects::Roster;
 use super::grid::{self, Grid};
 use super::limits::Limits;
 use super::probe::Subject;
-use super::seed::Seed;
+use super::seed::{PROBE, Seed};
 use super::setup::{Reason, Setup, require};
 use super::strategies::{STRATEGIES, Strategy};
 use super::turn::{Draft, Turn};
+use super::{Behavior, SeedResult};
 use crate::executor::{ExecuteError, Executor, Job};
 use crate::plan::Plan;
+use crate::plan::service::Survey;
 use crate::run::{CheckedPlan, PlanError};
+use crate::search::judge::Run;
 use crate::search::trial::Trial;
+use crate::verdict::Conclusion;
+
+/// Runs the job of a seed.
+pub type RunJob<'a> = &'a mut dyn FnMut(Job<'_>, &Executor<'_>) -> Result<Conclusion, ExecuteError>;
 
 /// A sweep that is ready to run.
 #[derive(Debug)]
@@ -28,7 +34,16 @@ pub struct Campaign {
     setup: Arc<Setup>,
     members: Vec<Member>,
     /// The member and the turn of each seed. This sequence repeats.
-    period: Vec<(usize, usize)>,
+    period: Vec<Slot>,
+    /// The seeds that replay the failed runs of the probe. They interrupt that sequence.
+    probe_seeds: Range<u64>,
+    first_pass: u64,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Slot {
+    member: usize,
+    turn: usize,
 }
 
 /// A strategy that applies.
@@ -62,7 +77,15 @@ impl Campaign {
             };
             return Err(selected.find_map(describe).unwrap_or_default());
         }
-        Ok(Self { period: deal(&mut members), members, setup: Arc::new(setup) })
+        let period = deal(&mut members);
+        let writes = setup.survey().map_or(0, |survey| seeds_for_writes(survey, &members, &period));
+        // The seeds of a challenge are fixed.
+        let is_open = setup.limits.strategies.is_empty() && !setup.limits.is_official;
+        let failed = if is_open { &setup.subject.failed_runs[..] } else { &[] };
+        let start = if failed.iter().any(|run| run.is_invalid) { 0 } else { writes };
+        let (probe_seeds, first_pass) =
+            (start..start + failed.len() as u64, writes + failed.len() as u64);
+        Ok(Self { period, probe_seeds, first_pass, members, setup: Arc::new(setup) })
     }
 
     /// A sweep with all strategies, and without a probe.
@@ -75,7 +98,12 @@ impl Campaign {
     /// # Errors
     /// If the plan is invalid.
     pub fn seed(&self, seed: u64) -> Result<Seed, PlanError> {
-        let (setup, (member, draft)) = (&self.setup, self.draft(seed));
+        let setup = &self.setup;
+        if self.probe_seeds.contains(&seed) {
+            let run = &setup.subject.failed_runs[(seed - self.probe_seeds.start) as usize];
+            return Seed::of(setup, seed, run.plan(&setup.base), run.description.clone());
+        }
+        let (member, draft) = self.draft(seed);
         let (plan, variation) = self.expand(seed, &draft);
         let mut service = setup.survey().ok().map(|it| ServiceResult::new(self.size(), it));
         let mut planned = None;
@@ -84,16 +112,8 @@ impl Campaign {
             service.trial = Some(TrialResult::new(earlier + index, &trial, &plan));
             planned = Some(*trial);
         }
-        Ok(Seed {
-            setup: Arc::clone(setup),
-            strategy: self.members[member].strategy,
-            plan: CheckedPlan::new(plan)?,
-            variation,
-            trial: planned,
-            service,
-            changes: Vec::new(),
-            max_work: setup.limits.max_work,
-        })
+        let strategy = Some(self.members[member].strategy);
+        Ok(Seed { strategy, trial: planned, service, ..Seed::of(setup, seed, plan, variation)? })
     }
 
     /// The unchecked plan of a seed, and its description.
@@ -104,9 +124,11 @@ impl Campaign {
     /// The index of a seed's strategy among the members, and what it chooses.
     fn draft(&self, seed: u64) -> (usize, Draft) {
         let length = self.period.len() as u64;
-        let (member, turn) = self.period[(seed % length) as usize];
+        let Range { start, end } = self.probe_seeds;
+        let position = if seed < end { seed } else { seed - (end - start) };
+        let Slot { member, turn } = self.period[(position % length) as usize];
         let Member { strategy, trials, turns, .. } = &self.members[member];
-        let number = seed / length * *turns as u64 + turn as u64;
+        let number = position / length * *turns as u64 + turn as u64;
         (member, (strategy.plan)(&Turn { setup: &self.setup, seed, number, trials }))
     }
 
@@ -128,16 +150,44 @@ impl Campaign {
         see: impl FnMut(SeedResult) -> ControlFlow<()>,
     ) -> Result<(), ExecuteError> {
         let run = |seed, executor: &Executor<'_>| {
-            let once = |seed: &Seed| seed.run(Job::new(seed.plan()), executor);
-            Ok(self.seed(seed)?.settle(executor, once, |conclusion| conclusion)?.0)
+            let execute =
+                |plan: &CheckedPlan, run: RunJob<'_>| Ok((run(Job::new(plan), executor)?, ()));
+            Ok(self.run_seed(seed, execute)?.0)
         };
         executor.for_each(seeds, run, see)
     }
 
+    /// Judges one seed, and also returns the run that has its verdict. For each plan that this takes,
+    /// `execute` makes a job, passes it to its second argument, and adds a record of its own.
+    ///
+    /// # Errors
+    /// As [`Executor::run`].
+    pub fn run_seed<T>(
+        &self,
+        seed: u64,
+        execute: impl Fn(&CheckedPlan, RunJob<'_>) -> Result<(Conclusion, T), ExecuteError>,
+    ) -> Result<(SeedResult, Run<T>), ExecuteError> {
+        self.seed(seed)?.decide(|seed| {
+            let mut behavior = Behavior::default();
+            let (conclusion, record) = execute(&seed.plan, &mut |job, executor| {
+                let run = seed.execute(job, executor)?;
+                behavior = run.record;
+                Ok(run.conclusion)
+            })?;
+            Ok(Run { plan: seed.plan, conclusion, record: (behavior, record) })
+        })
+    }
+
+    /// How many seeds it takes to give each write of a service one fault, and to judge the failed
+    /// runs of the probe. A budget that ends sooner gives no verdict.
+    pub fn first_pass(&self) -> u64 {
+        self.first_pass
+    }
+
     /// How many seeds it takes to run every planned run once.
     pub fn seeds_needed(&self) -> u64 {
-        let last = self.period.iter().rposition(|it| !self.members[it.0].trials.is_empty());
-        last.map_or(0, |last| last as u64 + 1)
+        let last = self.period.iter().rposition(|it| !self.members[it.member].trials.is_empty());
+        last.map_or(0, |last| last as u64 + 1) + (self.probe_seeds.end - self.probe_seeds.start)
     }
 
     fn size(&self) -> PlanSize {
@@ -158,7 +208,12 @@ impl Campaign {
     /// Each strategy, with the reason if it gets no seeds.
     pub fn roster(&self) -> Roster {
         let entry = |it: &Strategy| (it.name.to_owned(), takes_part(it, &self.setup).err());
-        let strategies = STRATEGIES.iter().map(entry).collect();
+        let left_out = self
+            .probe_seeds
+            .is_empty()
+            .then(|| "had a failure, which --strategy leaves unjudged".to_owned());
+        let probe = (!self.subject().failed_runs.is_empty()).then(|| (PROBE.to_owned(), left_out));
+        let strategies = STRATEGIES.iter().map(entry).chain(probe).collect();
         let cases = self.setup.survey().map(|survey| survey.cases.clone()).unwrap_or_default();
         Roster { strategies, cases, state_file: self.subject().state_file.clone() }
     }
@@ -175,9 +230,24 @@ fn takes_part(strategy: &Strategy, setup: &Setup) -> Result<(), Reason> {
     (strategy.applies)(setup)
 }
 
+/// How many seeds it takes until each write has had one fault.
+fn seeds_for_writes(survey: &Survey, members: &[Member], period: &[Slot]) -> u64 {
+    let (mut seen, mut seeds) = (BTreeSet::new(), 0);
+    for (count, slot) in (1..).zip(period) {
+        let trial = members[slot.member].trials.get(slot.turn).filter(|it| it.outage().is_none());
+        if let Some(point) = trial.and_then(|trial| trial.point.as_ref())
+            && survey.is_write(point)
+            && seen.insert(point.to_string())
+        {
+            seeds = count;
+        }
+    }
+    seeds
+}
+
 /// One period of a weighted round robin. In a round, the turns of each member are spread evenly.
 /// A member that has run all its trials waits for the others.
-fn deal(members: &mut [Member]) -> Vec<(usize, usize)> {
+fn deal(members: &mut [Member]) -> Vec<Slot> {
     /// A long plan gets a larger share, so that it does not take more rounds than this.
     const MAX_ROUNDS: usize = 3;
     const ROUND_LENGTH: usize = 1 << 16;
@@ -197,7 +267,7 @@ fn deal(members: &mut [Member]) -> Vec<(usize, usize)> {
         for &(_, index) in &round {
             let Member { trials, turns, .. } = &mut members[index];
             if trials.is_empty() || *turns < trials.len() {
-                period.push((index, *turns));
+                period.push(Slot { member: index, turn: *turns });
                 *turns += 1;
             }
         }

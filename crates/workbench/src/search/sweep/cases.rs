@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
+use std::ops::Range;
+use std::time::Duration;
 
 use glomers_check::internal::CompactSort;
 use glomers_check::{Validity, Value};
@@ -11,16 +13,12 @@ use serde::{Deserialize, Serialize};
 
 use super::SeedResult;
 use super::effects::Roster;
-use crate::plan::Plan;
-use crate::plan::cases::{CaseResult, Fate, Ground};
+use crate::plan::cases::{CaseResult, CaseVerdict, Reason};
 use crate::plan::cluster_file::accepted::Accepted;
-use crate::run::CheckedPlan;
 use crate::run::account::Account;
-use crate::search::inquiry::with_rulings;
-use crate::search::judge::validity_without_cases;
+use crate::run::test_host::CaseRun;
 use crate::similarity::{pattern, signature};
 use crate::text::joined;
-use crate::verdict::Conclusion;
 
 /// The cases of a sweep.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -36,7 +34,7 @@ pub struct CaseTable {
 pub struct CaseTally {
     /// Its name.
     pub name: String,
-    /// For each of [`Fate::ALL`], the seeds in which that was its worst fate.
+    /// For each of [`CaseVerdict::ALL`], the seeds in which that was its worst verdict.
     pub seeds: [u64; 5],
 }
 
@@ -44,7 +42,8 @@ pub struct CaseTally {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct CaseRow {
     /// Which of the two.
-    pub fate: Fate,
+    #[serde(rename = "fate")]
+    pub verdict: CaseVerdict,
     /// The cases that had it.
     pub cases: Vec<String>,
     /// The message in its first seed.
@@ -61,51 +60,53 @@ pub struct CaseRow {
     pub run: Option<String>,
 }
 
-/// The cases of a run that have failed or met a fault, each result once.
+/// The failures of a judged run, and the cases that have survived a fault, each result once.
 pub(super) fn of(account: &Account) -> Vec<CaseResult> {
-    let cases = account.test.cases.iter().filter(|case| {
-        let (start, end) = (account.ready + case.start, account.ready + case.end);
-        case.has_failed() || account.hits().any(|fault| fault.start <= end && start <= fault.end)
+    // The experiments end at the first failure that is wrong.
+    let failures = account.test.failures().filter(|failure| !failure.is_open());
+    let failures = failures.map(|failure| match failure.result.reason {
+        Reason::Overlap => CaseResult::of_overlap(),
+        _ => failure.result.clone(),
     });
+    let executions = account.test.cases.chunk_by(|one, next| one.execution == next.execution);
+    let survivors = executions.flat_map(|cases| survivors(cases, account));
     let mut seen = BTreeSet::new();
     let is_new =
-        |it: &&CaseResult| seen.insert((it.ground, it.case.clone(), signature(&it.message)));
-    cases.map(|case| &case.result).filter(is_new).cloned().collect()
+        |it: &CaseResult| seen.insert((it.reason, it.case.clone(), signature(&it.message)));
+    failures
+        .chain(survivors.map(|name| CaseResult::new(name, Reason::Passed)))
+        .filter(is_new)
+        .collect()
 }
 
-/// Decides the open cases of a seed, as a run of its [`ruled_plan`] would.
-pub(super) fn apply(
-    result: &mut SeedResult,
-    rulings: &[CaseResult],
-    plan: &Plan,
-    run: &Conclusion,
-) {
-    for case in result.cases.iter_mut().filter(|case| case.ground == Ground::Open) {
-        let Some(ruling) = rulings.iter().find(|ruling| ruling.covers(case)) else { continue };
-        let is_accepted = plan.test_options().accepts(case, ruling.ground.fate());
-        case.ground = if is_accepted { Ground::Accepted } else { ruling.ground };
-        if case.ground.fate() > Fate::Review {
-            result.allowed_failures.push(case.outcome());
+/// The cases of one execution that have passed, although a fault has met their own traffic. Where
+/// the results don't show whose traffic that was, the execution counts as a whole.
+fn survivors<'a>(cases: &'a [CaseRun], account: &Account) -> Vec<&'a str> {
+    let is_met = |period: &Range<Duration>| {
+        let Some(first_write) = account.test.writes_in(period).first() else { return false };
+        let (start, end) = (account.ready + *first_write, account.ready + period.end);
+        account.hits().any(|fault| fault.start < end && start <= fault.end)
+    };
+    let mut candidates = cases.iter().filter(|case| !case.has_failed() && is_met(&case.period));
+    let certain = candidates.clone().filter(|it| !it.is_shared && is_met(&own_period(it, cases)));
+    let mut names = Vec::from_iter(certain.map(|case| case.name.as_str()));
+    if names.is_empty() && !cases.iter().any(CaseRun::has_failed) {
+        names.extend(candidates.next().map(|_| CaseResult::WHOLE));
+    }
+    names
+}
+
+/// The part of a case's period in which no other case can have run.
+fn own_period(case: &CaseRun, cases: &[CaseRun]) -> Range<Duration> {
+    let (mut own, middle) = (case.period.clone(), (case.period.start + case.period.end) / 2);
+    for CaseRun { period, .. } in cases.iter().filter(|other| other.is_named()) {
+        if period.end <= middle {
+            own.start = own.start.max(period.end);
+        } else if period.start > middle {
+            own.end = own.end.min(period.start);
         }
     }
-    // The inquiry ends at the first wrong case.
-    result.cases.retain(|case| case.ground != Ground::Open || run.failure.is_none());
-    if !rulings.is_empty() && !result.has_rows() {
-        result.validity = validity_without_cases(run).into();
-        result.tested_too_little = false;
-    }
-}
-
-/// The plan whose run has the verdict of this result, unless the run of `plan` has it already.
-pub fn ruled_plan(plan: &Plan, run: &Conclusion, result: &SeedResult) -> Option<CheckedPlan> {
-    let cases = run.facts.account.test.cases.iter().map(|case| &case.result);
-    let rule = |open: &CaseResult| {
-        let ruling =
-            result.cases.iter().find(|it| it.covers(open) || it.ground == Ground::Overlap)?;
-        Some(CaseResult { ground: ruling.ground, ..open.clone() })
-    };
-    let rulings = Vec::from_iter(cases.filter(|it| it.ground == Ground::Open).filter_map(rule));
-    (!rulings.is_empty()).then(|| CheckedPlan::new(with_rulings(plan, &rulings)).ok())?
+    own
 }
 
 impl SeedResult {
@@ -119,14 +120,14 @@ impl SeedResult {
 
 impl CaseResult {
     /// What the failures of one row have in common. `None` if this one does not count.
-    pub fn row(&self) -> Option<(Fate, String)> {
+    pub fn row(&self) -> Option<(CaseVerdict, String)> {
         // Go begins a message with its position, which differs from case to case.
         let position =
             self.message.split_once(": ").filter(|it| it.0.contains(".go:") && !it.0.contains(' '));
         let message = position.map_or(&*self.message, |(_, message)| message);
-        match self.ground.fate() {
-            Fate::Wrong => Some((Fate::Wrong, pattern(message))),
-            Fate::Review => Some((Fate::Review, signature(message))),
+        match self.reason.verdict() {
+            CaseVerdict::Wrong => Some((CaseVerdict::Wrong, pattern(message))),
+            CaseVerdict::Review => Some((CaseVerdict::Review, signature(message))),
             _ => None,
         }
     }
@@ -140,46 +141,49 @@ impl CaseTable {
         let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
         // A limit of virtual time may have caused a failure, and its seed is unknown then.
         let counts = |result: &SeedResult, case: &CaseResult| {
-            case.ground.fate().validity() <= result.validity.into()
+            case.reason.verdict().validity() <= result.validity.into()
         };
         for result in results {
             let mut worst = BTreeMap::new();
             for case in result.cases.iter().filter(|case| counts(result, case)) {
-                if case.ground != Ground::Overlap {
-                    let fate = worst.entry(&case.case).or_insert(Fate::Survived);
-                    *fate = case.ground.fate().min(*fate);
+                if case.reason != Reason::Overlap {
+                    let verdict = worst.entry(&case.case).or_insert(CaseVerdict::Survived);
+                    *verdict = case.reason.verdict().min(*verdict);
                 }
                 if let Some(key) = case.row() {
                     groups.entry(key).or_default().push((result, case));
                 }
             }
-            for (name, fate) in worst {
+            for (name, verdict) in worst {
                 let index = tallies.iter().position(|it| it.name == *name).unwrap_or_else(|| {
                     tallies.push(tally(name));
                     tallies.len() - 1
                 });
-                tallies[index].seeds[fate as usize] += 1;
+                tallies[index].seeds[verdict as usize] += 1;
             }
         }
         let mut rows: Vec<CaseRow> = Vec::new();
-        for ((fate, _), failures) in groups {
+        for ((verdict, _), failures) in groups {
             // What one seed has proven wrong needs no review in another.
             let entries = || rows.iter().flat_map(|row| &row.entries);
-            if failures.iter().any(|(_, case)| !entries().any(|it| it.covers(case, Fate::Wrong))) {
-                rows.extend(CaseRow::new(fate, &failures));
+            if failures
+                .iter()
+                .any(|(_, case)| !entries().any(|it| it.covers(case, CaseVerdict::Wrong)))
+            {
+                rows.extend(CaseRow::new(verdict, &failures));
             }
         }
-        rows.compact_sort_by_key(|row| (row.fate, row.seeds[0]));
+        rows.compact_sort_by_key(|row| (row.verdict, row.seeds[0]));
         Self { tallies, rows }
     }
 
     /// A paragraph for each row. Text from programs is escaped.
     pub fn describe_rows(&self) -> String {
         let mut text = String::new();
-        for (number, CaseRow { fate, cases, message, fault, reason, seeds, .. }) in
+        for (number, CaseRow { verdict, cases, message, fault, reason, seeds, .. }) in
             (1..).zip(&self.rows)
         {
-            let verdict = if *fate == Fate::Wrong { "is wrong" } else { "needs review" };
+            let verdict = if *verdict == CaseVerdict::Wrong { "is wrong" } else { "needs review" };
             let noun = if seeds.len() == 1 { "seed" } else { "seeds" };
             let _ = writeln!(text, "Row {number} {verdict} ({noun} {}):", list(seeds, 4));
             let lines = [
@@ -198,12 +202,25 @@ impl CaseTable {
 
     /// A paragraph on how much the sweep has shown, if any case has met a fault.
     pub fn describe_totals(&self) -> Option<String> {
-        let seeds = std::array::from_fn(|fate| self.tallies.iter().map(|it| it.seeds[fate]).sum());
+        let seeds =
+            std::array::from_fn(|verdict| self.tallies.iter().map(|it| it.seeds[verdict]).sum());
         let all = CaseTally { name: String::new(), seeds };
-        let tried = self.tallies.iter().filter(|it| it.worst().is_some()).count();
-        let cases = count(self.tallies.len() as u64, "case");
+        let has_names = self.tallies.iter().any(|tally| CaseResult::is_name(&tally.name));
+        let (whole, named): (Vec<_>, Vec<_>) =
+            self.tallies.iter().partition(|tally| has_names && tally.name == CaseResult::WHOLE);
+        let tried = named.iter().filter(|tally| tally.worst().is_some()).count();
+        let cases = count(named.len() as u64, "case");
         let mut text = format!("Faults reached {tried} of {cases}: {}.\n", all.counts());
-        if all.worst()?.validity() == Validity::Valid && all.seeds[Fate::Survived as usize] == 0 {
+        if let Some(whole) = whole.first() {
+            let seeds = count(whole.seeds.iter().sum(), "seed");
+            let _ = writeln!(
+                text,
+                "In {seeds}, the test's results don't show which case met the fault."
+            );
+        }
+        if all.worst()?.validity() == Validity::Valid
+            && all.seeds[CaseVerdict::Survived as usize] == 0
+        {
             text += "No case survived a fault, so this shows little more than that errors are \
                 reported, and that the service recovers. To test what a fault leaves behind, \
                 retry requests in the test, or add a `check`.\n";
@@ -214,12 +231,13 @@ impl CaseTable {
     /// The tallies and the rows, as entries of the results.
     pub fn to_entries(&self) -> [(&'static str, Value); 2] {
         let tally = |CaseTally { name, seeds }: &CaseTally| {
-            let counts = Fate::ALL.map(|fate| (fate.name(), seeds[fate as usize].into()));
+            let counts =
+                CaseVerdict::ALL.map(|verdict| (verdict.name(), seeds[verdict as usize].into()));
             Value::record([("name", Value::string(name))].into_iter().chain(counts))
         };
         let row = |row: &CaseRow| {
             Value::record([
-                ("fate", row.fate.name().into()),
+                ("fate", row.verdict.name().into()),
                 ("cases", Value::Vector(row.cases.iter().map(Value::string).collect())),
                 ("message", Value::string(&row.message)),
                 ("fault", Value::string(&row.fault)),
@@ -237,20 +255,26 @@ impl CaseTable {
 
 impl CaseTally {
     /// `None` if no fault has reached it.
-    pub fn worst(&self) -> Option<Fate> {
-        Fate::ALL.into_iter().find(|fate| self.seeds[*fate as usize] > 0)
+    pub fn worst(&self) -> Option<CaseVerdict> {
+        CaseVerdict::ALL.into_iter().find(|verdict| self.seeds[*verdict as usize] > 0)
     }
 
     /// `12 survived, 3 interrupted`.
     pub fn counts(&self) -> String {
-        let fates = Fate::ALL.into_iter().zip(self.seeds).rev().filter(|(_, seeds)| *seeds > 0);
-        let name = |fate: Fate| if fate == Fate::Review { "to review" } else { fate.name() };
-        joined(fates.map(|(fate, seeds)| format!("{} {}", grouped(seeds), name(fate))), ", ")
+        let verdicts =
+            CaseVerdict::ALL.into_iter().zip(self.seeds).rev().filter(|(_, seeds)| *seeds > 0);
+        let name = |verdict: CaseVerdict| {
+            if verdict == CaseVerdict::Review { "to review" } else { verdict.name() }
+        };
+        joined(
+            verdicts.map(|(verdict, seeds)| format!("{} {}", grouped(seeds), name(verdict))),
+            ", ",
+        )
     }
 }
 
 impl CaseRow {
-    fn new(fate: Fate, failures: &[(&SeedResult, &CaseResult)]) -> Option<Self> {
+    fn new(verdict: CaseVerdict, failures: &[(&SeedResult, &CaseResult)]) -> Option<Self> {
         let (result, first) = failures.first()?;
         let (mut cases, mut by_message) = (Vec::new(), BTreeMap::<_, BTreeSet<_>>::new());
         for (_, CaseResult { case, message, .. }) in failures {
@@ -258,16 +282,19 @@ impl CaseRow {
             by_message.entry(signature(message)).or_default().insert(case.clone());
         }
         let entries =
-            by_message.into_iter().map(|it| Accepted::new(Vec::from_iter(it.1), &it.0, fate));
-        let has_details = first.ground == Ground::Overlap;
-        let hint =
-            result.hint.iter().filter(|_| fate == Fate::Wrong).map(|hint| format!(" hint: {hint}"));
+            by_message.into_iter().map(|it| Accepted::new(Vec::from_iter(it.1), &it.0, verdict));
+        let has_details = first.reason == Reason::Overlap;
+        let hint = result
+            .hint
+            .iter()
+            .filter(|_| verdict == CaseVerdict::Wrong)
+            .map(|hint| format!(" hint: {hint}"));
         Some(Self {
-            fate,
+            verdict,
             cases,
             message: if has_details { result.sentence.clone() } else { first.message.clone() },
             fault: result.variation.clone(),
-            reason: first.ground.sentence().to_owned() + &hint.collect::<String>(),
+            reason: first.explanation() + &hint.collect::<String>(),
             seeds: Vec::from_iter(BTreeSet::from_iter(failures.iter().map(|it| it.0.seed))),
             entries: entries.collect(),
             run: None,

@@ -125,6 +125,11 @@ impl<'a> PlanCoverage<'a> {
         format!("Tried {tried} of {} planned runs, and {random}", self.size.trials)
     }
 
+    /// How many planned runs were tried, and how many there are.
+    pub(super) fn counts(&self) -> (usize, usize) {
+        (self.tried.len(), self.size.trials)
+    }
+
     fn left(&self) -> usize {
         self.size.trials.saturating_sub(self.tried.len() + self.not_reached.len())
     }

@@ -208,6 +208,11 @@ impl EpisodeCoverage {
         Some(sum)
     }
 
+    /// How many episodes were tried, and how many there are.
+    pub(super) fn counts(&self) -> (usize, usize) {
+        (self.tried.len(), self.planned)
+    }
+
     /// The coverage as a map of the results.
     pub fn to_value(&self) -> Value {
         let (tried, missed) = (self.tried.len(), self.missed.len());

@@ -1,20 +1,24 @@
 //! The short runs before a sweep, which find out what a system has. Their seeds are fixed, so every
 //! shard learns the same.
 //!
-//! - `subject`: the result;
+//! - `subject`: the result; `failed`: the runs that were not valid;
 //! - `recoveries`: the points at which replicas are attacked;
-//! - `baseline` and `survey`: the runs of a test program, which takes the place of a workload.
+//! - `baseline`, `profile` and `survey`: the runs of a test program.
 
 pub(crate) mod baseline;
+mod failed;
+pub(crate) mod profile;
 mod recoveries;
 mod subject;
 pub(super) mod survey;
 
 use std::time::Duration;
 
+use glomers_check::Operation;
 use glomers_world::HAS_SUPERVISOR;
 
 use self::baseline::{ProbeError, baseline};
+use self::failed::FailedProbe;
 pub(super) use self::subject::RecoveryPoints;
 pub use self::subject::Subject;
 use super::limits::Limits;
@@ -24,7 +28,7 @@ use crate::plan::span::Span;
 use crate::plan::{FaultScript, KillStorage, Load, Plan};
 use crate::run::CheckedPlan;
 use crate::run::nemeses::{DISK_ERRORS, KILL, STALL};
-use crate::search::controls::without_faults;
+use crate::search::judge::{Run, without_faults};
 use crate::text::joined;
 
 /// A node has threads if they take turns this often during a few operations. The helper threads of
@@ -54,7 +58,7 @@ pub fn probe(plan: &Plan, limits: &Limits, executor: &Executor<'_>) -> Result<Su
             let mut subject = watch_workload(plan, restarts, executor)?;
             if limits.episodes_ruled_out_by().is_none() && limits.selects(RECOVERY) {
                 subject.recoveries =
-                    recoveries::survey(without_faults(plan), limits, &subject, executor)?;
+                    recoveries::survey(without_faults(plan), limits, &mut subject, executor)?;
             }
             subject
         }
@@ -77,7 +81,9 @@ fn watch_workload(
             let script = FaultScript::new(format!("at {} for 1ms kill {names}", Span(uptime)));
             (light.nemesis_script, light.time_limit) = (Some(script), 2 * uptime);
         }
-        let run = executor.run(Job::new(&CheckedPlan::new(light)?).with_history())?;
+        let light = CheckedPlan::new(light)?;
+        let Finished { conclusion, history } = executor.run(Job::new(&light).with_history())?;
+        let run = Run { plan: light, conclusion, record: history };
         let account = &run.conclusion.facts.account;
         subject.has_threads |= account.thread_switches >= MIN_SWITCHES;
         for (index, host) in victims.clone() {
@@ -85,6 +91,15 @@ fn watch_workload(
                 subject.add_restart(&host.role, used, uptime);
             }
         }
+        // A node without files need not survive its restart.
+        let is_promised = !names.is_empty()
+            && victims.clone().all(|(_, host)| subject.survives_kills(plan, host));
+        let failed = match is_promised {
+            true => FailedProbe::of_violation(&run, "a restart of all nodes"),
+            false => violation_before(uptime, &run),
+        };
+        // The load of the probe may have more clients than the options allow.
+        subject.failed_runs.extend(failed.filter(|_| run.plan.concurrency <= plan.concurrency));
         // A node may read its files only when it serves again.
         let is_recovering = subject.has_syncs
             && subject.durable_roles.is_empty()
@@ -113,12 +128,20 @@ fn light_load(plan: &Plan, time_limit: Duration) -> Plan {
     }
 }
 
+/// The run until `end`, without faults, if the operations until then prove a violation.
+fn violation_before(end: Duration, run: &Run<Vec<Operation>>) -> Option<FailedProbe> {
+    let last = run.conclusion.headline.as_ref()?.operations.iter().max()?;
+    let last = run.record.iter().find(|operation| operation.index == *last)?;
+    let is_early = Duration::from_nanos(last.time_ns) < end && last.get("final?").is_none();
+    Some(FailedProbe::of_violation(run, "a light load").filter(|_| is_early)?.until(end))
+}
+
 /// The times at which operations succeeded.
-fn successes(run: &Finished) -> impl Iterator<Item = Duration> {
-    run.history.iter().filter(|it| it.is_ok()).map(|it| Duration::from_nanos(it.time_ns))
+fn successes(run: &Run<Vec<Operation>>) -> impl Iterator<Item = Duration> {
+    run.record.iter().filter(|it| it.is_ok()).map(|it| Duration::from_nanos(it.time_ns))
 }
 
 /// Whether a longer trial would get no further.
-fn is_broken(Finished { conclusion, .. }: &Finished) -> bool {
+fn is_broken<T>(Run { conclusion, .. }: &Run<T>) -> bool {
     conclusion.counts.invoked == 0 || conclusion.is_aborted || !conclusion.facts.exits.is_empty()
 }

@@ -9,11 +9,13 @@ use super::limits::{Limits, Swarm};
 use super::probe::Subject;
 use super::seed::Seed;
 use super::{SeedResult, promise};
-use crate::executor::{ExecuteError, Executor};
+use crate::executor::{ExecuteError, Executor, Job};
 use crate::plan::{KillStorage, Plan};
 use crate::run::PlanError;
 use crate::run::nemeses::adversary::FAULTS;
 use crate::run::nemeses::{ADVERSARY, KILL};
+use crate::search::judge::{Policy, Run, judge};
+use crate::verdict::Conclusion;
 
 fn campaign(plan: &Plan, swarm: Swarm) -> Campaign {
     let (has_targets, mut plan) = (promise::has_targets(plan), plan.clone());
@@ -60,6 +62,40 @@ impl Seed {
     /// If the plan is invalid.
     pub fn new(plan: &Plan, swarm: Swarm, seed: u64) -> Result<Self, PlanError> {
         campaign(plan, swarm).seed(seed)
+    }
+
+    /// Calls `run` until a run decides the seed, and returns that one. Most seeds need only one.
+    ///
+    /// # Errors
+    /// As [`Executor::run`].
+    pub fn settle<T>(
+        self,
+        executor: &Executor<'_>,
+        run: impl Fn(&Self) -> Result<(SeedResult, T), ExecuteError>,
+        conclusion: fn(&T) -> &Conclusion,
+    ) -> Result<(SeedResult, T), ExecuteError> {
+        let (result, decisive) = self.decide(|seed| {
+            executor.check()?;
+            let (result, record) = run(&seed)?;
+            let conclusion = conclusion(&record).clone();
+            Ok(Run { plan: seed.plan, conclusion, record: (result.behaviour, record) })
+        })?;
+        Ok((result, decisive.record))
+    }
+
+    /// Runs a job of its plan.
+    ///
+    /// # Errors
+    /// As [`Executor::run`].
+    pub fn run(
+        &self,
+        job: Job<'_>,
+        executor: &Executor<'_>,
+    ) -> Result<(SeedResult, Conclusion), ExecuteError> {
+        let Run { plan, conclusion, record: behaviour } = self.execute(job, executor)?;
+        let (first, policy) = (Run { plan, conclusion, record: () }, Policy::of(&self.plan));
+        let judged = judge(first, policy.for_one_run(), &|plan| Run::execute(plan, executor))?;
+        Ok((SeedResult { behaviour, ..self.result(&judged) }, judged.into_run().conclusion))
     }
 }
 

@@ -16,9 +16,9 @@ use super::effects::Roster;
 use super::episodes::EpisodeCoverage;
 use super::{Coverage, Goals, SeedResult, Verdict};
 use crate::run::account::CommandTally;
-use crate::search::controls::LONG_RECOVERY;
+use crate::search::judge::LONG_RECOVERY;
 use crate::text::{count, excerpt, grouped, joined};
-use crate::verdict::effects::unsuccessful_command;
+use crate::verdict::effects::{Untested, unsuccessful_command};
 use crate::verdict::{Failure, Tally, headline};
 use crate::workloads::test_program::grouped_messages;
 
@@ -58,7 +58,6 @@ pub struct Group {
 impl Report {
     /// The report on these results, which are sorted by seed.
     pub(super) fn new(results: Vec<SeedResult>, features: &Features, goals: Goals) -> Self {
-        let results = discount_untested(results);
         let mut by_failure: BTreeMap<String, Vec<&SeedResult>> = BTreeMap::new();
         for result in &results {
             if let Some(failure) = &result.failure {
@@ -105,8 +104,9 @@ impl Report {
     /// The seeds, counted by result.
     pub fn tally(&self) -> Tally {
         let mut tally = Tally::default().skipped(self.skipped);
+        let is_untested = self.untested().is_some();
         for result in &self.results {
-            match result.tested_too_little {
+            match result.tested_too_little || is_untested && result.validity == Verdict::Valid {
                 true => tally.inconclusive += 1,
                 false => tally.add(result.validity.into()),
             }
@@ -114,16 +114,33 @@ impl Report {
         tally
     }
 
+    /// Faults miss in some seeds of any sweep. But if all valid seeds tested nothing, they count as
+    /// inconclusive, for this reason.
+    fn untested(&self) -> Option<Untested> {
+        let mut decided = self.results.iter().filter(|run| run.validity != Verdict::Unknown);
+        let is_tested = decided.clone().any(|run| run.untested.is_none());
+        decided.find(|run| run.validity == Verdict::Valid && !is_tested)?.untested
+    }
+
     /// The verdict on all runs; see [`Tally::validity`].
     pub fn verdict(&self) -> Verdict {
         self.tally().validity().into()
     }
 
-    /// The verdict and the counts, in one line.
+    /// The verdict and the counts, in one line. A pass says how much of its plan it covers.
     pub fn summary(&self) -> String {
         let (tally, seeds) = (self.tally(), self.results.len() as u64);
         let seeds = count(seeds.saturating_add(self.skipped), "seed");
-        format!("{} {seeds}: {tally}", headline(tally.validity()))
+        let planned = self.plan_coverage().map(|coverage| coverage.counts());
+        let counts = match planned.or_else(|| Some(self.episodes()?.counts())) {
+            Some((tried, planned @ 1..)) if tally.validity() == Validity::Valid => {
+                let (tried, planned) =
+                    (grouped(tried as u64), count(planned as u64, "planned fault"));
+                format!("{} valid; {tried} of {planned}", grouped(tally.valid))
+            }
+            _ => tally.to_string(),
+        };
+        format!("{} {seeds}: {counts}", headline(tally.validity()))
     }
 
     /// The failures, the undecided seeds and the unmet goals, each followed by an empty line. Text
@@ -268,7 +285,7 @@ impl Report {
                 (succeeded, invoked) = (succeeded + count, invoked + result.operations);
             }
         }
-        (invoked > 0).then(|| succeeded as f64 / invoked as f64)
+        (invoked > 0 && self.untested().is_none()).then(|| succeeded as f64 / invoked as f64)
     }
 
     /// A line on whether the cluster made progress under its faults.
@@ -298,9 +315,15 @@ impl Report {
         ))
     }
 
-    /// How many runs had this verdict.
+    /// How many runs count with this verdict.
     pub fn count(&self, validity: Verdict) -> usize {
-        self.results.iter().filter(|result| result.validity == validity).count()
+        let Tally { valid, invalid, unknown, inconclusive, .. } = self.tally();
+        let count = match validity {
+            Verdict::Valid => valid,
+            Verdict::Invalid => invalid,
+            Verdict::Unknown => unknown + inconclusive,
+        };
+        count as usize
     }
 
     /// Returns the report if no run is invalid.
@@ -324,12 +347,21 @@ impl Report {
 /// The doubtful seeds of a sweep in groups, which have no failure.
 pub fn doubts(report: &Report) -> Vec<(Doubt, Group)> {
     let mut by_doubt: BTreeMap<Doubt, Vec<&SeedResult>> = BTreeMap::new();
+    let untested = report.untested();
     for result in &report.results {
-        if let Some(doubt) = Doubt::of(result) {
+        let discounted = untested.filter(|_| result.validity == Verdict::Valid);
+        if let Some(doubt) = discounted.map(|_| Doubt::Inconclusive).or_else(|| Doubt::of(result)) {
             by_doubt.entry(doubt).or_default().push(result);
         }
     }
-    by_doubt.into_iter().map(|(doubt, runs)| (doubt, Group::new(runs))).collect()
+    let group = |(doubt, runs)| {
+        let mut group = Group::new(runs);
+        if let Some(reason) = untested.filter(|_| doubt == Doubt::Inconclusive) {
+            group.sentence = reason.to_string();
+        }
+        (doubt, group)
+    };
+    by_doubt.into_iter().map(group).collect()
 }
 
 /// The commands that never succeeded, each as a paragraph, and a line with the counts of all.
@@ -341,24 +373,6 @@ fn describe_commands(results: &[SeedResult]) -> Option<(String, String)> {
     let counts = format!("Operator commands that succeeded: {}.\n", joined(counts, ", "));
     let unsuccessful = tallies.iter().filter_map(unsuccessful_command).map(|text| text + "\n\n");
     (!tallies.is_empty()).then(|| (unsuccessful.collect(), counts))
-}
-
-/// Faults miss in some seeds of any sweep. But if all valid seeds tested nothing, none counts.
-fn discount_untested(results: Vec<SeedResult>) -> Vec<SeedResult> {
-    if results.iter().any(|run| run.validity != Verdict::Unknown && run.untested.is_none()) {
-        return results;
-    }
-    let discount = |run: SeedResult| match (run.validity, run.untested) {
-        (Verdict::Valid, Some(untested)) => SeedResult {
-            validity: Verdict::Unknown,
-            tested_too_little: true,
-            sentence: untested.to_string(),
-            succeeded_under_faults: None,
-            ..run
-        },
-        _ => run,
-    };
-    results.into_iter().map(discount).collect()
 }
 
 impl Group {

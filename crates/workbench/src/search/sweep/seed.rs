@@ -1,39 +1,43 @@
-//! Runs one seed until the [judge](crate::search::judge) has ruled on it.
+//! Runs one seed, has it [judged](crate::search::judge), and describes what it has tried.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use glomers_check::Validity;
+
 use super::coverage::ServiceResult;
 use super::episodes::EpisodeCoverage;
-use super::probe::survey::{fails_beside_itself, may_clash};
+use super::probe::survey::fails_beside_itself;
 use super::promise::is_consensus;
 use super::setup::Setup;
 use super::strategies::{OVERLAP, Strategy};
 use super::turn::fault_name;
-use super::{Behavior, SeedResult, Verdict, cases};
+use super::{Behavior, SeedResult, Verdict};
 use crate::executor::{ExecuteError, Executor, Job};
-use crate::plan::Plan;
-use crate::plan::cases::CaseResult;
+use crate::plan::{KillStorage, Plan};
+use crate::run::nemeses::KILL;
 use crate::run::{CheckedPlan, PlanError};
-use crate::search::controls::{Choices, Settled};
-use crate::search::judge::{Change, Ruling};
+use crate::search::judge::{Judged, Policy, Replacement, Run, judge};
 use crate::search::points::role;
-use crate::search::trial::{Action, Trial};
+use crate::search::trial::Trial;
 use crate::verdict::Conclusion;
 use crate::verdict::effects::Untested;
+
+/// What reports call the strategy of a seed that replays a run of the probe.
+pub(super) const PROBE: &str = "probe";
 
 /// One seed of a sweep, for callers that record its run.
 #[doc(hidden)]
 #[derive(Debug, Clone)]
 pub struct Seed {
     pub(super) setup: Arc<Setup>,
-    pub(super) strategy: &'static Strategy,
+    /// The plan has another one if it replays a run of the probe.
+    pub(super) number: u64,
+    pub(super) strategy: Option<&'static Strategy>,
     pub(super) plan: CheckedPlan,
     pub(super) variation: String,
     pub(super) trial: Option<Trial>,
     pub(super) service: Option<ServiceResult>,
-    /// The changes that the judge has ordered so far.
-    pub(super) changes: Vec<Change>,
     pub(super) max_work: Option<u64>,
 }
 
@@ -43,151 +47,114 @@ impl Seed {
         &self.plan
     }
 
-    /// Calls `run` until a run decides the seed, and returns that one. Most seeds need only one.
-    ///
-    /// # Errors
-    /// As [`Executor::run`].
-    pub fn settle<T>(
+    /// A seed without a strategy.
+    pub(super) fn of(
+        setup: &Arc<Setup>,
+        number: u64,
+        plan: Plan,
+        variation: String,
+    ) -> Result<Self, PlanError> {
+        Ok(Self {
+            setup: Arc::clone(setup),
+            number,
+            strategy: None,
+            plan: CheckedPlan::new(plan)?,
+            variation,
+            trial: None,
+            service: None,
+            max_work: setup.limits.max_work,
+        })
+    }
+
+    /// Calls `execute` with each plan that its verdict needs. Most seeds need only their own.
+    pub(super) fn decide<T>(
         mut self,
-        executor: &Executor<'_>,
-        run: impl Fn(&Self) -> Result<(SeedResult, T), ExecuteError>,
-        conclusion: fn(&T) -> &Conclusion,
-    ) -> Result<(SeedResult, T), ExecuteError> {
-        loop {
-            let run_plan = |plan: &CheckedPlan| {
-                // A control run decides whether a failure counts, so it has to finish.
-                let max_work = self.max_work.filter(|_| **plan == *self.plan);
-                run(&Self { plan: plan.clone(), max_work, ..self.clone() })
-            };
-            let Settled { ruling, needs_power, rulings, run: (mut result, record), .. } =
-                self.choices().settle(&self.plan, run_plan, |(_, record)| conclusion(record))?;
-            if self.has_clashed(ruling, conclusion(&record)) {
-                if result.validity == Verdict::Valid {
-                    result.sentence = self
-                        .setup
-                        .survey()
-                        .ok()
-                        .and_then(|it| it.no_overlap.clone())
-                        .unwrap_or_default();
-                }
-                (result.validity, result.tested_too_little) = (Verdict::Unknown, false);
-                result.cases = vec![CaseResult::of_overlap()];
-                return Ok((result, record));
-            }
-            if let Ruling::Again(change) = ruling
-                && self.amend(change, conclusion(&record))?
-            {
-                executor.check()?;
-                continue;
-            }
-            cases::apply(&mut result, &rulings, &self.plan, conclusion(&record));
-            result.recovered_slowly = ruling == Ruling::Waited && result.validity == Verdict::Valid;
-            if result.validity != Verdict::Valid {
-                result.hint = self.hint(needs_power).or(result.hint);
-            }
-            return Ok((result, record));
+        execute: impl Fn(Self) -> Result<Run<(Behavior, T)>, ExecuteError>,
+    ) -> Result<(SeedResult, Run<T>), ExecuteError> {
+        let mut first = execute(self.clone())?;
+        if self.aim_again(&first.conclusion)? {
+            first = execute(self.clone())?;
         }
+        // A control run decides whether a failure counts, so it has to finish.
+        let control = |plan| execute(Self { plan, max_work: None, ..self.clone() });
+        let judged = judge(first, Policy::of(&self.plan), &control)?;
+        let mut result = self.result(&judged);
+        let Run { plan, conclusion, record: (behaviour, record) } = judged.into_run();
+        if result.validity != Verdict::Valid {
+            let powered = self.with_power(&plan, &conclusion)?.map(control).transpose()?;
+            let needs_power = powered.is_some_and(|run| run.conclusion.validity == Validity::Valid);
+            result.hint = self.hint(&plan, needs_power).or(result.hint);
+        }
+        Ok((SeedResult { behaviour, ..result }, Run { plan, conclusion, record }))
     }
 
     /// Runs a job of its plan.
-    ///
-    /// # Errors
-    /// As [`Executor::run`].
-    pub fn run(
+    pub(super) fn execute(
         &self,
         mut job: Job<'_>,
         executor: &Executor<'_>,
-    ) -> Result<(SeedResult, Conclusion), ExecuteError> {
-        let (plan, behavior) = (&self.plan, Behavior::watch(job.world()));
-        let run = executor.run(job.within(self.max_work))?.conclusion;
+    ) -> Result<Run<Behavior>, ExecuteError> {
+        let behavior = Behavior::watch(job.world());
+        let conclusion = executor.run(job.within(self.max_work))?.conclusion;
+        Ok(Run { plan: self.plan.clone(), conclusion, record: behavior.take() })
+    }
+
+    /// The verdict, and what the seed has tried.
+    pub(super) fn result<T>(&self, judged: &Judged<T>) -> SeedResult {
+        let Run { plan, conclusion: run, .. } = judged.run();
         let mut result = SeedResult {
             variation: self.variation.clone(),
-            behaviour: behavior.take(),
-            strategy: self.strategy.name.to_owned(),
-            effects: effects(plan, &run),
-            ..SeedResult::of(plan.seed, &run, !self.variation.is_empty())
+            strategy: self.strategy.map_or(PROBE, |strategy| strategy.name).to_owned(),
+            effects: effects(plan, run),
+            ..SeedResult::of(
+                self.number,
+                judged,
+                self.strategy.is_some() && !self.variation.is_empty(),
+            )
         };
+        let Some(strategy) = self.strategy else { return result };
         if let Some(service) = &self.service {
-            self.add_coverage(&mut result, service.clone(), &run);
+            add_coverage(&mut result, service.clone(), judged);
         }
         if !plan.episodes.is_empty() {
-            self.add_episodes(&mut result, &run);
+            self.add_episodes(&mut result, run);
         }
-        if plan.has_faults() && !self.strategy.has_struck(&result.effects) {
+        if plan.has_faults() && !strategy.has_struck(&result.effects) {
             let has_others = run.facts.account.hits().next().is_some();
             result.untested = result.untested.or(has_others.then_some(Untested::Strategy));
         }
         // A challenge may be solved without any message that its partitions could drop.
         result.untested.take_if(|_| self.setup.limits.is_official);
-        Ok((result, run))
+        result
     }
 
-    /// Whether the test has failed under overlap, here or in the probe, and that needs review.
-    fn has_clashed(&self, ruling: Ruling, run: &Conclusion) -> bool {
-        let is_known =
-            self.plan.concurrency > 1 && self.setup.survey().is_ok_and(|it| it.has_clash);
-        run.failure.is_none()
-            && (is_known
-                || ruling == Ruling::Again(Change::Serialize) && !may_clash(&self.plan, run))
-    }
-
-    /// What the sweep has chosen itself, so that it may be to blame for a failure.
-    fn choices(&self) -> Choices<'_> {
-        let Setup { base, limits, .. } = &*self.setup;
-        let survey = self.setup.survey().ok().filter(|it| it.no_overlap.is_none() || it.has_clash);
-        Choices {
-            overlap: survey.filter(|_| limits.swarm.clients).map(|it| it.duration),
-            // Consensus has to survive power failures, so its report needs no such control.
-            power: self.plan.nemesis_kill_storage != base.nemesis_kill_storage
-                && !is_consensus(base),
-            trial: self.trial.as_ref(),
-            changes: &self.changes,
-            applies_rulings: true,
-            ..Choices::of(&self.plan)
-        }
-    }
-
-    /// Changes the plan as the judge orders after this run. Returns whether that is possible.
-    fn amend(&mut self, change: Change, run: &Conclusion) -> Result<bool, PlanError> {
-        let mut plan = self.plan.clone().into_plan();
-        match (change, &mut self.trial) {
-            (Change::Serialize, trial) => {
-                self.service.get_or_insert_default().no_overlap = Some(fails_beside_itself(run));
-                plan.concurrency = 1;
-                trial.iter_mut().for_each(|trial| trial.action = Action::Overlap(1));
-            }
-            (Change::Aim, Some(trial)) => {
-                if trial.retarget(&plan.hosts(), &run.facts.account.requests).is_none() {
-                    return Ok(false);
-                }
-            }
-            (Change::Aim, None) => return Ok(false),
-        }
-        if let Some(trial) = &self.trial {
-            plan = self.setup.plan_of(trial, plan.seed);
+    /// If the planned fault never fired in this valid run, aims it at a request of the run. Returns
+    /// whether the plan has changed.
+    fn aim_again(&mut self, run: &Conclusion) -> Result<bool, PlanError> {
+        let account = &run.facts.account;
+        if run.validity == Validity::Valid
+            && account.has_missed_trigger()
+            && let Some(trial) = &mut self.trial
+            && trial.aim_again(&self.plan.hosts(), &account.requests).is_some()
+        {
+            self.plan = CheckedPlan::new(self.setup.plan_of(trial, self.number))?;
             self.variation = trial.to_string();
+            return Ok(true);
         }
-        self.plan = CheckedPlan::new(plan)?;
-        self.changes.push(change);
-        Ok(true)
+        Ok(false)
     }
 
-    fn add_coverage(&self, result: &mut SeedResult, mut service: ServiceResult, run: &Conclusion) {
-        let (account, is_serialized) =
-            (&run.facts.account, self.changes.contains(&Change::Serialize));
-        service.has_overlap = result.effects.contains_key(OVERLAP);
-        if let Some(trial) = &mut service.trial {
-            trial.is_reached = !account.has_missed_trigger()
-                && self.plan.nemesis.iter().all(|name| account.hits().any(|it| it.name == *name))
-                && !is_serialized;
-        } else if self.plan.concurrency > 1 {
-            result.variation += ", concurrent executions";
-        }
-        // The overlap was not the reason.
-        service.no_overlap.take_if(|_| is_serialized && result.validity != Verdict::Valid);
-        // The coverage says what was left out.
-        (result.service, result.omission) = (Some(service), None);
-        result.succeeded_under_faults = None;
+    /// The failed run with kills in place of the power failures that the sweep has chosen. It
+    /// explains a failure, and never excuses it. Consensus has to survive them anyway.
+    fn with_power(&self, plan: &Plan, run: &Conclusion) -> Result<Option<CheckedPlan>, PlanError> {
+        let base = &self.setup.base;
+        let is_useful = ![base.nemesis_kill_storage, KillStorage::Kept]
+            .contains(&plan.nemesis_kill_storage)
+            && !is_consensus(base)
+            && run.validity != Validity::Valid
+            && run.facts.account.hits().any(|fault| fault.name == KILL);
+        let changed = || Plan { nemesis_kill_storage: KillStorage::Kept, ..plan.clone() };
+        is_useful.then(changed).map(CheckedPlan::new).transpose()
     }
 
     /// Adds the coverage, and describes the episode in which a failure has appeared.
@@ -205,9 +172,9 @@ impl Seed {
     }
 
     /// How to rule out the choice that a failure may need.
-    fn hint(&self, needs_power: bool) -> Option<String> {
+    fn hint(&self, plan: &Plan, needs_power: bool) -> Option<String> {
         if !needs_power {
-            let has_overlap = self.plan.concurrency > 1 && self.choices().overlap.is_some();
+            let has_overlap = Policy::of(plan).has_chosen_overlap(plan);
             let hint = "if the test must never run concurrently with itself, add --concurrency 1.";
             return has_overlap.then(|| hint.to_owned());
         }
@@ -225,6 +192,31 @@ impl Seed {
              close no connection. If the system need not survive those, {remedy}."
         ))
     }
+}
+
+fn add_coverage<T>(result: &mut SeedResult, mut service: ServiceResult, judged: &Judged<T>) {
+    let Run { plan, conclusion, .. } = judged.run();
+    let account = &conclusion.facts.account;
+    let clash = match judged.replacement() {
+        Some(Replacement::NoOverlap(sentence)) => Some(sentence),
+        _ => None,
+    };
+    service.has_overlap = result.effects.contains_key(OVERLAP);
+    if let Some(trial) = &mut service.trial {
+        trial.is_reached = !account.has_missed_trigger()
+            && plan.nemesis.iter().all(|name| account.hits().any(|it| it.name == *name))
+            && clash.is_none();
+        result.variation.extend(clash.map(|_| ", run one after another"));
+    } else if plan.concurrency > 1 {
+        result.variation += ", concurrent executions";
+    }
+    // If the test also fails alone, the overlap was not the reason.
+    if let Some(sentence) = clash.filter(|_| result.validity == Verdict::Valid) {
+        service.no_overlap = Some(fails_beside_itself(sentence));
+    }
+    // The coverage says what was left out.
+    (result.service, result.omission) = (Some(service), None);
+    result.succeeded_under_faults = None;
 }
 
 /// How often each kind of fault has affected something.

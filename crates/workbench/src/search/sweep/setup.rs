@@ -7,7 +7,9 @@ use glomers_world::{HAS_SUPERVISOR, LatencyDistribution};
 use super::limits::Limits;
 use super::probe::Subject;
 use super::probe::baseline::fit_to_test;
+use super::probe::survey::SECOND_SEED;
 use super::{episodes, promise};
+use crate::plan::cases::CaseResult;
 use crate::plan::episodes::Episode;
 use crate::plan::service::{PointKind, Survey, TestRule};
 use crate::plan::{KillStorage, Plan, PlannedHost};
@@ -38,6 +40,9 @@ impl Setup {
             fit_to_test(&mut base, length, &limits);
             base.test_rules.insert(TestRule::Lenient);
             base.test_rules.extend(subject.test_rules.iter().cloned());
+        }
+        if let Some(survey) = subject.survey.as_ref().filter(|_| limits.swarm.clients) {
+            base.test_rules.insert(TestRule::MayOverlap(survey.duration));
         }
         base.durable_roles.clone_from(&subject.durable_roles);
         base.load.has_probed_roles =
@@ -121,16 +126,19 @@ impl Setup {
             Action::Command { .. } if limits.swarm.faults => {
                 plan.nemesis_interval = COMMAND_INTERVAL;
             }
+            // This is the run in which the probe has seen the clash.
+            Action::Overlap(count) if self.survey().is_ok_and(|survey| survey.has_clash) => {
+                (plan.seed, plan.stalls_threads) = (SECOND_SEED, true);
+                plan.operations.iter_mut().for_each(|all| all.truncate(count));
+                plan.test_rules.insert(TestRule::Probe);
+            }
             Action::Overlap(count) => {
                 if limits.swarm.latency {
                     plan.latency.distribution = LatencyDistribution::Uniform;
                 }
                 // The cases of a suite meet each other often enough in one round.
-                if let Some(survey) =
-                    self.survey().ok().filter(|it| it.has_clash || it.cases.len() > 1)
-                {
+                if self.survey().is_ok_and(|survey| survey.cases.len() > 1) {
                     plan.operations.iter_mut().for_each(|all| all.truncate(count));
-                    plan.test_rules.extend(survey.has_clash.then_some(TestRule::Probe));
                 }
             }
             Action::LoseReply | Action::LoseRequest | Action::LateReply
@@ -147,7 +155,7 @@ impl Setup {
     /// the fault ends with the test's process.
     fn is_of_library(&self, trial: &Trial) -> bool {
         let (Some(point), Ok(survey)) = (&trial.point, self.survey()) else { return false };
-        point.context.case.is_some()
+        survey.cases.iter().any(|case| CaseResult::is_name(case))
             && point.after_kill_of.is_none()
             && survey
                 .points

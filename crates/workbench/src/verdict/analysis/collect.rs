@@ -69,6 +69,7 @@ impl Observed {
             policy: self.policy,
             end,
             checks,
+            rulings: Vec::new(),
             account,
             limits: observations.model_limits.iter().map(Limit::from).collect(),
             exits: reports.exits.iter().map(|exit| exit.node.clone()).collect(),

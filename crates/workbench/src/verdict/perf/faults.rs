@@ -9,7 +9,7 @@ const MAX_SPANS: usize = 4096;
 /// verbs: `kill` is ended by `start`, `pause` by `resume`. Each of these is two entries of a
 /// history; the fault is taken to last from the first entry that begins it to the last that ends
 /// it.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Faults {
     spans: Vec<FaultSpan>,
 }

@@ -11,7 +11,7 @@ const LOWEST_NS: f64 = 1_000.0;
 ///
 /// It stores only bands that occur. If a window has a single operation, its time is kept to a 256th
 /// of the window, so that a sparse plot does not snap operations to the grid.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct LatencyGrid {
     columns: Vec<Vec<Cell>>,
 }

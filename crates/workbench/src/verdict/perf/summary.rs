@@ -46,7 +46,7 @@ pub struct Latencies {
 }
 
 /// Latencies of any number of operations, to three significant figures, in a few kilobytes.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct LatencyTotals {
     completed: u64,
     max_ns: u64,

@@ -14,7 +14,7 @@ use glomers_check::{
 
 use super::completion::{Requests, failures};
 use super::released::{self, Circumstances};
-use crate::plan::cases::{CaseResult, Fate, Ground};
+use crate::plan::cases::{CaseResult, CaseVerdict, Reason};
 use crate::plan::cluster_file::definition::CHECK;
 use crate::plan::service::TestRule;
 use crate::similarity::pattern;
@@ -43,7 +43,7 @@ const CONNECTION_ERRORS: [&str; 10] = [
 ];
 
 #[derive(Default)]
-pub(super) struct Executions {
+pub(crate) struct Executions {
     /// The index of each open invocation.
     open: Pairing<u64>,
     open_count: usize,
@@ -55,7 +55,7 @@ pub(super) struct Executions {
     /// The first failure of each kind that counts against the servers.
     violations: Vec<Failed>,
     /// What control runs have shown about the first one.
-    proof: Option<Ground>,
+    proof: Option<Reason>,
     /// Why the failures of this run prove nothing.
     doubts: Vec<Finding>,
     allowed: Vec<Failed>,
@@ -154,7 +154,8 @@ impl Executions {
             self.ok_count += u64::from(completion.is_ok());
             self.fail_count += u64::from(!completion.is_ok());
         }
-        if completion.is_ok() || !self.doubts.is_empty() {
+        // An execution succeeds despite the failed attempts that its runner has repeated.
+        if completion.is_ok() && cases.is_none() || !self.doubts.is_empty() {
             return;
         }
         let failed = Failed::new(invocation, completion);
@@ -163,7 +164,7 @@ impl Executions {
             self.doubts.push(Finding::new(sentence, failed.operations));
         } else if let Some(cases) = cases.filter(|_| self.is_disturbed || is_in_sweep) {
             for case in cases {
-                self.add(failed.of_case(&case), case.ground);
+                self.add(failed.of_case(&case), &case);
             }
         } else if !self.is_disturbed {
             let closed_port = completion.get(CLOSED_PORT).map(|port| {
@@ -197,23 +198,29 @@ impl Executions {
                     || self.last_fault.is_some_and(|(index, _)| index > invocation),
                 follows_failure: !self.allowed.is_empty() || !self.undecided.is_empty(),
             };
-            self.add(failed, released::of(completion, circumstances));
+            let reason = released::of(completion, circumstances);
+            self.add(failed, &CaseResult { reason, ..whole(completion) });
         }
     }
 
-    fn add(&mut self, failed: Failed, ground: Ground) {
-        match ground.fate() {
-            Fate::Wrong if self.violations.iter().all(|earlier| earlier.kind != failed.kind) => {
-                if self.violations.is_empty() && ground < Ground::AfterRecovery {
-                    self.proof = Some(ground);
+    fn add(&mut self, failed: Failed, result: &CaseResult) {
+        let reason = result.reason;
+        match reason.verdict() {
+            CaseVerdict::Wrong
+                if self.violations.iter().all(|earlier| earlier.kind != failed.kind) =>
+            {
+                if self.violations.is_empty() && reason < Reason::AfterRecovery {
+                    self.proof = Some(reason);
                 }
                 self.violations.push(failed);
             }
-            Fate::Review if self.undecided.is_empty() => {
-                let reason = Finding::remark(ground.sentence().to_owned(), []);
-                self.undecided = vec![failed.finding("The"), reason];
+            CaseVerdict::Review if self.undecided.is_empty() => {
+                self.undecided =
+                    vec![failed.finding("The"), Finding::remark(result.explanation(), [])];
             }
-            Fate::Accepted | Fate::Interrupted if self.allowed.len() < MAX_ALLOWED_FAILURES => {
+            CaseVerdict::Accepted | CaseVerdict::Interrupted
+                if self.allowed.len() < MAX_ALLOWED_FAILURES =>
+            {
                 self.allowed.push(failed);
             }
             _ => {}
@@ -256,7 +263,7 @@ impl Failed {
 
     fn of_case(&self, result: &CaseResult) -> Self {
         let is_examined =
-            result.ground != Ground::MustPass && self.kind == FindingKind::TestConnectionError;
+            result.reason != Reason::MustPass && self.kind == FindingKind::TestConnectionError;
         Self {
             kind: if is_examined { FindingKind::TestFailed } else { self.kind },
             outcome: if result.is_named() { result.outcome() } else { self.outcome.clone() },
@@ -289,7 +296,8 @@ pub(crate) fn outcome(completion: &Operation) -> &str {
 pub(crate) fn whole(completion: &Operation) -> CaseResult {
     let message = outcome(completion).lines().next().filter(|_| !completion.is_ok());
     CaseResult {
-        ground: if completion.is_ok() { Ground::Passed } else { Ground::Open },
+        reason: if completion.is_ok() { Reason::Passed } else { Reason::Open },
+        flaw: None,
         case: if completion.f == CHECK { CaseResult::CHECK } else { CaseResult::WHOLE }.to_owned(),
         message: message.unwrap_or_default().to_owned(),
         is_final: completion.get("final?").is_some(),

@@ -1,10 +1,12 @@
 //! What the runner adds to the completion of a failed execution.
 
+use std::borrow::Cow;
+
 use glomers_check::{Name, Operation, OperationKind, Value};
-use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use serde::de::value::{Error, StrDeserializer};
 
-use crate::plan::cases::{CaseResult, Ground};
+use crate::plan::cases::{CaseResult, Reason, Ruling};
 
 /// Marks a final execution that is retried if a request has failed.
 pub(super) const RETRIED: &str = "retried?";
@@ -44,30 +46,51 @@ pub(crate) fn is_retried(completion: &Operation) -> bool {
         && Requests::of(completion).is_some_and(|it| it != Requests::Answered)
 }
 
-/// The entry that lists the failed cases.
-pub(crate) fn failures_entry<'a>(failures: impl Iterator<Item = &'a CaseResult>) -> (Name, Value) {
-    let row = |CaseResult { case, message, ground, .. }: &CaseResult| {
-        let ground = serde_json::json!(ground);
+/// The entry that lists the failures of an execution.
+pub(crate) fn failures_entry(failures: &[CaseResult]) -> (Name, Value) {
+    let row = |CaseResult { case, message, reason, flaw, .. }: &CaseResult| {
+        let (reason, flaw) = (serde_json::json!(reason), serde_json::json!(flaw));
         let texts = [
             ("case", &**case),
             ("message", message),
-            ("ground", ground.as_str().unwrap_or_default()),
+            ("ground", reason.as_str().unwrap_or_default()),
         ];
-        Value::record(texts)
+        Value::record(texts.into_iter().chain(flaw.as_str().map(|flaw| ("flaw", flaw))))
     };
-    (FAILURES.into(), Value::Vector(failures.map(row).collect()))
+    (FAILURES.into(), Value::Vector(failures.iter().map(row).collect()))
 }
 
-/// The failed cases. `None` before revision 6.
+/// The failures of an execution. `None` if it has none, and before revision 6.
 pub(super) fn failures(completion: &Operation) -> Option<Vec<CaseResult>> {
+    fn variant<T: DeserializeOwned>(name: &str) -> Option<T> {
+        T::deserialize(StrDeserializer::<Error>::new(name)).ok()
+    }
     let row = |row: &Value| {
         let text = |key| row.get(key)?.as_str();
         Some(CaseResult {
-            ground: Ground::deserialize(StrDeserializer::<Error>::new(text("ground")?)).ok()?,
+            reason: variant::<Reason>(text("ground")?)?,
+            flaw: text("flaw").and_then(variant),
             case: text("case")?.to_owned(),
             message: text("message")?.to_owned(),
             is_final: completion.get("final?").is_some(),
         })
     };
     completion.get(FAILURES)?.as_sequence()?.iter().map(row).collect()
+}
+
+/// An entry of a history as its checker must see it, given the rulings of its run.
+pub fn with_rulings<'a>(entry: &'a Operation, rulings: &[Ruling]) -> Cow<'a, Operation> {
+    let mut own = rulings.iter().filter(|it| it.failure.operation == entry.index).peekable();
+    let Some(mut results) = own.peek().and_then(|_| failures(entry)) else {
+        return Cow::Borrowed(entry);
+    };
+    for ruling in own {
+        if let Some(result) = results.get_mut(ruling.failure.position) {
+            ruling.apply_to(result);
+        }
+    }
+    let mut entry = entry.clone();
+    entry.extra.retain(|(key, _)| key != FAILURES);
+    entry.extra.push(failures_entry(&results));
+    Cow::Owned(entry)
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use glomers_check::{Operation, OperationKind};
 
 use super::completion::{Requests, is_retried};
-use crate::plan::cases::Ground;
+use crate::plan::cases::Reason;
 use crate::plan::cluster_file::definition::CHECK;
 use crate::plan::service::TestRule;
 
@@ -27,13 +27,13 @@ pub(super) struct Circumstances {
 }
 
 /// Judges a failed execution of a run that has had a fault.
-pub(super) fn of(completion: &Operation, circumstances: Circumstances) -> Ground {
+pub(super) fn of(completion: &Operation, circumstances: Circumstances) -> Reason {
     let Circumstances { calm_for, overlaps_fault, follows_failure } = circumstances;
     let has = |key| completion.get(key).is_some();
     let is = |rule: TestRule| rule.key().is_some_and(has);
     let (is_run, is_allowed) = (completion.f != CHECK, has(ALLOWED_TO_FAIL));
     let Some(requests) = Requests::of(completion) else {
-        return if is_allowed { Ground::FailedRequest } else { Ground::MustPass };
+        return if is_allowed { Reason::FailedRequest } else { Reason::MustPass };
     };
     let is_timeout = completion.kind == OperationKind::Info;
     let is_recent = calm_for.is_none_or(|calm| calm < AFTERMATH);
@@ -51,23 +51,23 @@ pub(super) fn of(completion: &Operation, circumstances: Circumstances) -> Ground
         }
     };
     if has(LISTED) || is_retried(completion) || is_during_faults && (is_outlasted || is_broken) {
-        Ground::FailedRequest
+        Reason::FailedRequest
     } else if requests == Requests::LastFailed || is(TestRule::Independent) {
-        Ground::MustPass
+        Reason::MustPass
     } else if is_allowed {
-        if is_run { Ground::Open } else { Ground::MustPass }
+        if is_run { Reason::Open } else { Reason::MustPass }
     } else if is_during_faults && requests == Requests::SomeFailed && is(TestRule::Fragile) {
-        Ground::Continued
+        Reason::Continued
     } else if follows_failure {
-        Ground::MaybeLeftovers
+        Reason::MaybeLeftovers
     } else {
-        Ground::MustPass
+        Reason::MustPass
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Ground::{Continued, FailedRequest, MaybeLeftovers, MustPass, Open};
+    use super::Reason::{Continued, FailedRequest, MaybeLeftovers, MustPass, Open};
     use super::Requests::{Answered, LastFailed, SomeFailed};
     use super::*;
 

@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use glomers_protocol::text::escape_lines;
+use glomers_protocol::text::{count, escape_lines};
 
 use crate::platform::clock::Stopwatch;
 use crate::text::shell;
@@ -26,6 +26,16 @@ impl Budget {
     pub(super) fn left(self) -> Duration {
         self.limit.saturating_sub(self.stopwatch.elapsed())
     }
+}
+
+/// Why a sweep has no verdict, if its budget has ended this many seeds too soon.
+pub(super) fn shortfall(seeds: u64) -> Option<String> {
+    (seeds > 0).then(|| {
+        format!(
+            "The budget ended before each write had one fault. A verdict needs {}.\n\n",
+            count(seeds, "more seed")
+        )
+    })
 }
 
 /// How to run the `rest` of the seeds. A file of results already has those before them.

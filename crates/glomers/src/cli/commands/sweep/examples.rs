@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use glomers_workbench::internal::{CaseResult, Doubt, Fate};
+use glomers_workbench::internal::{CaseResult, CaseVerdict, Doubt};
 use glomers_workbench::search::sweep::SeedResult;
 
 use crate::execution::seeds::UnstoredRun;
@@ -18,7 +18,7 @@ pub(super) struct Examples {
     failures: BTreeMap<String, ((bool, u64, u64), UnstoredRun)>,
     /// The first seed of each row of failed cases, and what those rows have in common.
     of_rows: Vec<UnstoredRun>,
-    rows: BTreeSet<(Fate, String)>,
+    rows: BTreeSet<(CaseVerdict, String)>,
     /// The only seed of a sweep is stored even without a doubt.
     others: BTreeMap<Option<Doubt>, (u64, UnstoredRun)>,
 }
@@ -32,7 +32,7 @@ impl Examples {
     pub(super) fn add(&mut self, result: &SeedResult, run: UnstoredRun) {
         let Self { failures, of_rows, rows, others } = self;
         let own = BTreeSet::from_iter(result.cases.iter().filter_map(CaseResult::row));
-        let is_new = |row: &(Fate, _)| {
+        let is_new = |row: &(CaseVerdict, _)| {
             !rows.contains(row) && rows.iter().filter(|it| it.0 == row.0).count() < MAX_ROWS
         };
         if own.iter().any(is_new) {
@@ -59,7 +59,7 @@ impl Examples {
         let failures = self.failures.into_values().map(|(_, run)| run);
         let runs =
             failures.chain(self.of_rows).chain(self.others.into_values().map(|(_, run)| run));
-        runs.map(|run| (run.plan.seed, run)).collect()
+        runs.map(|run| (run.seed, run)).collect()
     }
 }
 

@@ -53,8 +53,8 @@ impl SweepArguments {
         };
         let Settings { program, argv, .. } = &test.settings;
         // `merge` requires a result for each seed of the header.
-        let seeds =
-            self.seeds.start..if self.is_endless() { self.seeds.start } else { self.seeds.end };
+        let required = test.campaign.first_pass().max(self.seeds.start);
+        let seeds = self.seeds.start..if self.is_endless() { required } else { self.seeds.end };
         let mut header = Header::new(identity, &test.campaign, &seeds, argv);
         let here = std::env::current_dir().unwrap_or_default();
         let cluster = test.plan.cluster.as_ref().filter(|_| test.plan.has_test());
@@ -127,9 +127,14 @@ impl SweepArguments {
         let (executor, missing) =
             (settings.executor(self.jobs), results.missing(self.seeds_of_shard()?));
         let rest = missing.first().map_or(self.seeds.end, |it| it.start)..self.seeds.end;
+        let required = campaign.first_pass();
+        let shortfall =
+            missing.iter().map(|it| it.end.min(required).saturating_sub(it.start)).sum();
         let (seeds, skipped) = match is_out_of_time || self.is_endless() {
             // An interrupted seed keeps the sweep from being valid.
-            true => (self.seeds.start..rest.start, u64::from(executor.check().is_err())),
+            true => {
+                (self.seeds.start..rest.start, u64::from(executor.check().is_err()).max(shortfall))
+            }
             false => (self.seeds.clone(), total(&missing)),
         };
         let report = results.report().with_skipped(skipped);
@@ -153,6 +158,8 @@ impl SweepArguments {
             self.format.print_prose(&replay_commands(&report, &settings.argv))?;
         }
         if is_out_of_time && !rest.is_empty() {
+            let reason = budget::shortfall(shortfall).filter(|_| report.groups().is_empty());
+            self.format.print_prose(&reason.unwrap_or_default())?;
             let advice = budget::continuation(&settings.argv, &rest, self.out.is_some());
             self.format.print_prose(&advice)?;
         }

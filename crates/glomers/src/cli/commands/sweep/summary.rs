@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use glomers_check::{Validity, Value};
 use glomers_workbench::internal::{
-    CaseRow, CaseTable, CaseTally, Doubt, Effects, Fate, Grid, Roster, doubts,
+    CaseRow, CaseTable, CaseTally, CaseVerdict, Doubt, Effects, Grid, Roster, doubts,
 };
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::exhaustive::Orders;
@@ -212,8 +212,7 @@ impl<'a> Summary<'a> {
         }
         for (failure, run) in self.failures.iter_mut().zip(failed) {
             let Some(run) = run else { continue };
-            failure
-                .store(&format!("seed {}", run.plan.seed), format, || settings.store_seed(run))?;
+            failure.store(&format!("seed {}", run.seed), format, || settings.store_seed(run))?;
             if let Some(directory) = &failure.directory {
                 link_rows(&mut self.cases.rows, failure.group.seeds[0], directory);
             }
@@ -243,7 +242,7 @@ impl<'a> Summary<'a> {
             output::note(&format!("warning: can't save the sweep's rows: {error}"));
             return None;
         }
-        let numbers = (1..).zip(rows).filter(|(_, row)| row.fate == Fate::Review);
+        let numbers = (1..).zip(rows).filter(|(_, row)| row.verdict == CaseVerdict::Review);
         let numbers =
             numbers.map(|(number, _)| number.to_string()).reduce(|all, it| all + " " + &it)?;
         let option =

@@ -32,10 +32,7 @@ impl Event<'_> {
             see_message(node, Event::Message(message));
         });
         requests::watch(world, move |entry| {
-            see_request(
-                if entry.is_reply { &entry.dest } else { &entry.src },
-                Event::Request(entry),
-            );
+            see_request(entry.sender(), Event::Request(entry));
         });
         world.watch_logs(move |line| see_log(line.node, Event::Log(line.text)));
     }
@@ -46,10 +43,7 @@ impl Event<'_> {
             (Self::Message(message), TriggerEvent::Message(end, kind)) => {
                 message.end == *end && self.message_type().as_ref() == Some(kind)
             }
-            (Self::Request(entry), TriggerEvent::Request { is_reply, words, peer }) => {
-                let other = if entry.is_reply { &entry.src } else { &entry.dest };
-                (*is_reply, peer) == (entry.is_reply, other) && entry.has_words(words)
-            }
+            (Self::Request(entry), _) => awaited.is_request(entry),
             (Self::Log(line), TriggerEvent::Log(text)) => line.contains(text),
             (Self::Sync, TriggerEvent::Sync) => true,
             _ => false,

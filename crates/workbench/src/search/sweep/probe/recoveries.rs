@@ -5,12 +5,14 @@ use std::time::Duration;
 
 use glomers_world::Latency;
 
+use super::failed::FailedProbe;
 use super::subject::{RecoveryPoints, Subject};
-use crate::executor::{ExecuteError, Executor, Job};
+use crate::executor::{ExecuteError, Executor};
 use crate::plan::episodes::{Episode, Episodes, Point, Recovery};
 use crate::plan::{Load, Plan, numbered_nodes};
 use crate::run::CheckedPlan;
 use crate::run::nemeses::ADVERSARY;
+use crate::search::judge::Run;
 use crate::search::sweep::limits::Limits;
 use crate::search::sweep::promise::replicas;
 
@@ -28,7 +30,7 @@ const MAX_POINTS: usize = 40;
 pub(super) fn survey(
     mut plan: Plan,
     limits: &Limits,
-    subject: &Subject,
+    subject: &mut Subject,
     executor: &Executor<'_>,
 ) -> Result<Vec<RecoveryPoints>, ExecuteError> {
     if limits.swarm.nodes && plan.min_node_count() <= NODES && NODES < plan.nodes.len() {
@@ -55,7 +57,9 @@ pub(super) fn survey(
         seed: 0,
         ..plan
     })?;
-    let outcomes = executor.run(Job::new(&plan))?.conclusion.facts.account.episodes;
+    let run = Run::execute(plan, executor)?;
+    subject.failed_runs.extend(FailedProbe::of_violation(&run, "each kind of recovery"));
+    let (plan, outcomes) = (run.plan, run.conclusion.facts.account.episodes);
     let (mut routine, mut rejoin, mut all) = (Known::default(), Known::default(), Vec::new());
     for (index, Episode { role, recovery, .. }) in plan.episodes.list.iter().enumerate() {
         let mut known = match recovery {

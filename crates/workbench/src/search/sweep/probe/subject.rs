@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::failed::FailedProbe;
 use crate::plan::episodes::{Point, Recovery};
 use crate::plan::service::{Survey, TestRule};
 use crate::plan::{KillStorage, Plan, PlannedHost};
@@ -37,6 +38,9 @@ pub struct Subject {
     /// For each role with replicas, its routine and then its recoveries.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) recoveries: Vec<RecoveryPoints>,
+    /// The probe's own runs that have failed, although the system must survive their faults.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) failed_runs: Vec<FailedProbe>,
 }
 
 /// The points of one recovery, in their order.

@@ -80,10 +80,14 @@ fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
             ),
         ];
         let penalties = [(!point.causes_sync, 5), (is_routine, 10), (is_second, 10)];
-        let penalty = repetition + penalties.iter().filter(|it| it.0).map(|it| it.1).sum::<usize>();
+        let penalties = penalties.map(|(applies, penalty)| if applies { penalty } else { 0 });
+        let penalty = repetition + penalties.iter().sum::<usize>();
         // Other cases may assert what the first one does not, so they get the likeliest faults too.
         let count = if repetition == 0 { actions.len() } else { 3 };
-        for (rank, (action, _)) in actions.into_iter().enumerate().take(count).filter(|it| it.1.1) {
+        for (rank, (action, is_possible)) in actions.into_iter().enumerate().take(count) {
+            if !is_possible {
+                continue;
+            }
             // A test that does not retry ends at once if its own request to the application fails.
             let ends_test = match action {
                 Action::KillSender | Action::Deploy => calls(&test, &point.src),

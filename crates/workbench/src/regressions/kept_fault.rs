@@ -1,0 +1,235 @@
+//! The regression test of a planned fault.
+//!
+//! The time and the count of a request change with almost any edit of a service. So the test keeps
+//! only the case, the kind of fault and the two roles, and finds their requests again.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Duration;
+
+use glomers_protocol::NodeId;
+
+use crate::executor::{ExecuteError, Executor};
+use crate::plan::service::{PointKind, TestRule};
+use crate::plan::{Plan, PlannedHost};
+use crate::run::CheckedPlan;
+use crate::run::account::Account;
+use crate::run::nemeses::script::{self, Start, Statement, Trigger, TriggerEvent};
+use crate::run::replay::Replay;
+use crate::run::requests::Entry;
+use crate::search::judge::Run;
+use crate::search::points::role;
+use crate::search::sweep::probe::profile::{TestProfile, expectations};
+
+/// How many occurrences of each request get the fault, if it begins with the kept words, and if
+/// not. A worker that polls sends the same request without end.
+const MAX_KEPT_OCCURRENCES: usize = 32;
+const MAX_OTHER_OCCURRENCES: usize = 4;
+
+/// A fault that a sweep has aimed at a request or a sync. It displays as the events that it meets.
+pub struct KeptFault {
+    /// The plan of its seed.
+    plan: Plan,
+    hosts: Vec<PlannedHost>,
+    trigger: Trigger,
+    /// The statements that wait for the trigger, and those that don't.
+    aimed: Vec<Statement>,
+    timed: Vec<Statement>,
+}
+
+/// The runs that test a kept fault on the present code.
+pub(super) struct Targets {
+    /// The likeliest comes first.
+    pub(super) plans: Vec<Plan>,
+    /// How many events there are, including those without a plan.
+    pub(super) events: usize,
+    /// The kept case, if the suite has no case of that name anymore. The plans then cover all cases.
+    pub(super) missing_case: Option<String>,
+}
+
+impl KeptFault {
+    /// `None` unless the run is from a seed with such a fault.
+    pub fn of(replay: &Replay) -> Option<Self> {
+        // The constant keeps this module out of the playground's download.
+        let plan =
+            replay.origin().filter(|_| glomers_world::HAS_SUPERVISOR && replay.is_planned())?;
+        let statements = script::of_plan(&plan).ok()?.into_iter();
+        let (timed, aimed): (Vec<_>, Vec<_>) =
+            statements.partition(|statement| matches!(statement.start, Start::At(_)));
+        let Start::When { trigger, .. } = aimed.first()?.start.clone() else { return None };
+        let plan = Plan { revision: Plan::REVISION, ..plan };
+        Some(Self { hosts: plan.hosts(), plan, trigger, aimed, timed })
+    }
+
+    pub(super) fn plan(&self) -> &Plan {
+        &self.plan
+    }
+
+    /// Runs the case without the fault, and aims the fault at each event between the roles.
+    pub(super) fn targets(
+        &self,
+        profile: &TestProfile,
+        executor: &Executor<'_>,
+    ) -> Result<Targets, ExecuteError> {
+        let mut plan = profile.applied_to(self.plan.clone());
+        let missing_case = self.case().filter(|case| !profile.cases.contains(case)).cloned();
+        if missing_case.is_some() {
+            plan.test_rules.retain(|rule| rule.case().is_none());
+        }
+        let run = Run::execute(self.observing(&plan, profile.duration)?, executor)?.conclusion;
+        if self.timed.is_empty() {
+            plan.test_rules.extend(expectations(&run));
+        }
+        let account = &run.facts.account;
+        let events = self.events(&plan, account);
+        let aim = |index: usize| self.aimed_at(&plan, &account.requests[..=index]);
+        let plans = self.choose(&events, &account.requests).into_iter().filter_map(aim).collect();
+        Ok(Targets { plans, events: events.len(), missing_case })
+    }
+
+    fn case(&self) -> Option<&String> {
+        self.plan.test_rules.iter().find_map(TestRule::case)
+    }
+
+    /// The run without the fault. It also shows the work that follows an execution.
+    fn observing(&self, plan: &Plan, execution: Duration) -> Result<CheckedPlan, ExecuteError> {
+        let mut plan = Plan {
+            nemesis_script: Some(script::write(&self.timed)),
+            time_limit: 2 * execution + plan.recovery,
+            ..plan.clone()
+        };
+        plan.operations.iter_mut().for_each(|all| all.retain(|operation| operation.at.is_zero()));
+        plan.test_rules.remove(&TestRule::EndsEarly);
+        plan.test_rules.insert(TestRule::Probe);
+        Ok(CheckedPlan::new(plan)?)
+    }
+
+    /// The indices of the case's entries that are of the trigger's kind, and between its roles.
+    fn events(&self, plan: &Plan, account: &Account) -> Vec<usize> {
+        let in_suite = plan.test_rules.iter().find_map(|rule| match rule {
+            TestRule::AimsAt(name) => Some(name),
+            _ => None,
+        });
+        let is_of_case = |entry: &Entry| {
+            let mut own = account.test.cases.iter().filter(|case| Some(&case.name) == in_suite);
+            in_suite.is_none() || own.any(|case| case.period.contains(&entry.at))
+        };
+        let roles = |trigger: &Trigger| hosts(trigger).map(|host| role(&self.hosts, host));
+        let is_event = |entry: &Entry| {
+            self.trigger_like(entry).is_some_and(|it| roles(&it) == roles(&self.trigger))
+                && is_of_case(entry)
+        };
+        (0..account.requests.len()).filter(|&index| is_event(&account.requests[index])).collect()
+    }
+
+    /// The event that the kept trigger selects, then others with its words, and then the rest.
+    fn choose(&self, events: &[usize], entries: &[Entry]) -> Vec<usize> {
+        let mut by_name = BTreeMap::<_, Vec<usize>>::new();
+        for &index in events {
+            let is_other = !self.has_kept_words(&entries[index]);
+            by_name.entry((is_other, &entries[index].name)).or_default().push(index);
+        }
+        let mut counted = (0..entries.len()).filter(|&it| counts(&self.trigger, &entries[it]));
+        let original = counted.nth(self.trigger.count.saturating_sub(1) as usize);
+        let others = by_name.into_iter().flat_map(|((is_other, _), indices)| {
+            let limit = if is_other { MAX_OTHER_OCCURRENCES } else { MAX_KEPT_OCCURRENCES };
+            let step = indices.len().div_ceil(limit);
+            indices.into_iter().step_by(step).filter(|index| Some(*index) != original)
+        });
+        original.filter(|index| events.contains(index)).into_iter().chain(others).collect()
+    }
+
+    fn has_kept_words(&self, entry: &Entry) -> bool {
+        match &self.trigger.event {
+            TriggerEvent::Request { words, .. } => entry.has_words(words),
+            _ => true,
+        }
+    }
+
+    /// A trigger for the first entry like this one. `None` if the kept one waits for another kind.
+    fn trigger_like(&self, entry: &Entry) -> Option<Trigger> {
+        let Entry { src, dest, is_reply, name: words, .. } = entry.clone();
+        let (node, event) = match (&self.trigger.event, entry.kind == PointKind::Sync) {
+            (TriggerEvent::Sync, true) => (dest, TriggerEvent::Sync),
+            (TriggerEvent::Request { is_reply: kept, .. }, false) if *kept == is_reply => {
+                let (node, peer) = if is_reply { (dest, src) } else { (src, dest) };
+                (node, TriggerEvent::Request { is_reply, words, peer })
+            }
+            _ => return None,
+        };
+        Some(Trigger { node, event, count: 1 })
+    }
+
+    /// The plan with the fault at the last of these entries, which are the start of a run.
+    fn aimed_at(&self, plan: &Plan, entries: &[Entry]) -> Option<Plan> {
+        let event = entries.last()?;
+        let mut new = self.trigger_like(event)?;
+        new.count = entries.iter().filter(|entry| counts(&new, entry)).count() as u64;
+        let moved =
+            swap_hosts(script::write(&self.aimed).text(), hosts(&self.trigger), hosts(&new));
+        let mut aimed = script::in_plan(&moved, plan).ok()?;
+        for statement in &mut aimed {
+            if let Start::When { trigger, .. } = &mut statement.start {
+                trigger.clone_from(&new);
+            }
+        }
+        let mut plan = Plan {
+            nemesis_script: Some(script::write(&[self.timed.clone(), aimed].concat())),
+            time_limit: plan.time_limit + event.at,
+            ..plan.clone()
+        };
+        plan.test_rules.insert(TestRule::EndsEarly);
+        Some(plan)
+    }
+}
+
+impl fmt::Display for KeptFault {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let [own, peer] = hosts(&self.trigger).map(|host| role(&self.hosts, host));
+        match self.trigger.event {
+            TriggerEvent::Request { is_reply: true, .. } => {
+                write!(formatter, "replies from {own} to {peer}")?;
+            }
+            TriggerEvent::Request { .. } => write!(formatter, "requests from {own} to {peer}")?,
+            _ => write!(formatter, "syncs of {own}")?,
+        }
+        self.case().iter().try_for_each(|case| write!(formatter, " in the case {case}"))
+    }
+}
+
+/// The host of a trigger, and its peer if it has one, or else the same host again.
+fn hosts(Trigger { node, event, .. }: &Trigger) -> [&NodeId; 2] {
+    [node, if let TriggerEvent::Request { peer, .. } = event { peer } else { node }]
+}
+
+/// Whether a trigger counts this entry.
+fn counts(Trigger { node, event, .. }: &Trigger, entry: &Entry) -> bool {
+    match entry.kind {
+        PointKind::Sync => *event == TriggerEvent::Sync && entry.dest == *node,
+        _ => entry.sender() == node && event.is_request(entry),
+    }
+}
+
+/// A script in which the `old` hosts have changed places with other replicas of their roles.
+fn swap_hosts(script: &str, old: [&NodeId; 2], new: [&NodeId; 2]) -> String {
+    const SEPARATORS: [char; 3] = [' ', ',', '\n'];
+    let swap = |piece: &str| {
+        let word = piece.trim_end_matches(SEPARATORS);
+        let mut pairs = old.iter().zip(&new).chain(new.iter().zip(&old));
+        let other = pairs.find(|(from, _)| from.as_str() == word).map(|(_, to)| to.as_str());
+        [other.unwrap_or(word), &piece[word.len()..]].concat()
+    };
+    script.split_inclusive(SEPARATORS).map(swap).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_fault_follows_its_request_to_another_replica() {
+        let [one, other, db] = ["api-1", "api-2", "db"].map(NodeId::from);
+        let moved = swap_hosts("cut api-1 from api-10, api-2, db\n", [&one, &db], [&other, &db]);
+        assert_eq!(moved, "cut api-2 from api-10, api-1, db\n");
+    }
+}

@@ -1,0 +1,183 @@
+//! Joins the runner's report on an execution with its traffic. No failure is left out.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::time::Duration;
+
+use glomers_check::{Operation, OperationKind};
+use glomers_node::Time;
+
+use super::record::{CaseFailure, CaseRun, Execution};
+use super::restraint::Restraint;
+use super::traffic::{ExecutionTraffic, PERSISTENT};
+use crate::plan::cases::{CaseResult, FailureId, Reason};
+use crate::plan::service::{TestRule, stable_hash};
+use crate::plan::suite::{CaseReport, CaseStatus, Message, SuiteEnd, SuiteReport};
+use crate::run::requests::MIN_WAIT;
+use crate::similarity::pattern;
+use crate::workloads::test_program::completion::is_retried;
+use crate::workloads::test_program::whole;
+
+/// A whole test that times out this long after the faults was not merely slowed by them.
+const SLOWED_TEST: Duration = Duration::from_secs(30);
+
+/// An execution that has just ended.
+pub(super) struct EndedExecution<'a> {
+    pub(super) execution: Execution,
+    pub(super) completion: &'a Operation,
+    pub(super) report: &'a SuiteReport,
+    pub(super) traffic: ExecutionTraffic<'a>,
+    pub(super) restraint: &'a Restraint,
+    pub(super) now: Time,
+}
+
+impl EndedExecution<'_> {
+    /// Its cases, whose failures are still open.
+    pub(super) fn cases(&self) -> Vec<CaseRun> {
+        let reports = &self.report.cases;
+        let named = reports.iter().zip(shared_spans(reports)).map(|(report, is_shared)| {
+            let Range { start, end } = report.span_us;
+            self.case(report, self.time(start)..self.time(end), is_shared)
+        });
+        let mut cases: Vec<CaseRun> = named.chain(self.remainder()).collect();
+        let mut counts = BTreeMap::new();
+        for case in &mut cases {
+            let count = counts.entry(case.name.clone()).or_default();
+            case.occurrence = std::mem::replace(count, *count + 1);
+        }
+        for (position, failure) in cases.iter_mut().flat_map(|it| &mut it.failures).enumerate() {
+            failure.id.position = position;
+        }
+        cases
+    }
+
+    /// The execution as a case of its own, unless the reported cases account for how it ended.
+    fn remainder(&self) -> Option<CaseRun> {
+        let SuiteReport { cases, end, .. } = self.report;
+        let has = |status| cases.iter().any(|case| case.status == status);
+        let is_timeout = self.completion.kind == OperationKind::Info;
+        let mut start = self.traffic.start;
+        if has(CaseStatus::Unfinished) || self.completion.is_ok() && !cases.is_empty() {
+            return None;
+        } else if has(CaseStatus::Failed) {
+            let last = cases.iter().max_by_key(|case| case.span_us.end)?;
+            start = self.time(last.span_us.end);
+            // A runner may be told to stop at its first failure.
+            let has_bailed = last.status == CaseStatus::Failed
+                && self.now < start + MIN_WAIT
+                && self.traffic.contact.answers.last() <= Some(&start);
+            if *end == SuiteEnd::Complete || *end == SuiteEnd::Truncated && has_bailed {
+                return None;
+            }
+        }
+        let CaseResult { case: name, message: text, .. } = whole(self.completion);
+        let status = match self.completion.is_ok() {
+            true => CaseStatus::Passed,
+            false if is_timeout => CaseStatus::Unfinished,
+            false => CaseStatus::Failed,
+        };
+        let messages = vec![Message { summary: text.clone(), text, ..Message::default() }];
+        let report = CaseReport { name, status, messages, ..CaseReport::default() };
+        Some(self.case(&report, start..self.now, false))
+    }
+
+    fn case(&self, report: &CaseReport, period: Range<Time>, is_shared: bool) -> CaseRun {
+        let (origin, messages) = (self.traffic.origin, self.failure_messages(report, period.end));
+        let failures = messages.iter().enumerate().map(|(index, message)| {
+            let is_last = index + 1 == messages.len();
+            let at = message.at_us.map_or(period.end, |us| self.time(us));
+            let is_unfinished = is_last && report.status == CaseStatus::Unfinished;
+            CaseFailure {
+                id: FailureId { operation: self.completion.index, position: 0 },
+                result: CaseResult {
+                    message: message.summary.clone(),
+                    is_final: self.execution.is_final,
+                    ..CaseResult::new(&report.name, Reason::Open)
+                },
+                text: message.text.clone(),
+                at: at.since(origin),
+                traffic: self.traffic.of_case(&report.name, period.start..at, !is_unfinished),
+                is_located: !is_shared && (is_last || message.at_us.is_some()),
+                is_disturbed: self.is_disturbed(at),
+                is_retried: is_retried(self.completion)
+                    || self.execution.is_final && report.status == CaseStatus::Retried,
+                is_unfinished,
+                hangs: is_unfinished && self.is_long_after_faults(report),
+            }
+        });
+        let log = report.messages.iter().filter(|_| report.status == CaseStatus::Passed);
+        CaseRun {
+            name: report.name.clone(),
+            occurrence: 0,
+            execution: self.execution,
+            period: period.start.since(origin)..period.end.since(origin),
+            is_shared,
+            traffic: self.traffic.of_case(&report.name, period.clone(), !messages.is_empty()),
+            log_entries: log.filter_map(log_hash).collect(),
+            failures: failures.collect(),
+        }
+    }
+
+    /// The messages of an attempt that has ended at this time, without those that are known to be
+    /// mere log entries.
+    fn failure_messages<'a>(&self, report: &'a CaseReport, end: Time) -> Vec<&'a Message> {
+        let rules = self.traffic.rules;
+        let is_in_sweep = rules.contains(&TestRule::Lenient);
+        // A rerun is meant for a flaky case, but it would also hide the one fault of a seed.
+        let is_tolerated = !(is_in_sweep && self.is_disturbed(end));
+        if report.status == CaseStatus::Passed
+            || report.status == CaseStatus::Retried && is_tolerated
+        {
+            return Vec::new();
+        }
+        let is_log_entry = |message: &Message| {
+            log_hash(message).is_some_and(|hash| {
+                rules.contains(&TestRule::Expects(hash))
+                    || message.at_us.is_some_and(|us| !self.is_disturbed(self.time(us)))
+            })
+        };
+        let mut messages = Vec::from_iter(report.messages.iter().filter(|it| !is_log_entry(it)));
+        if messages.is_empty() {
+            messages.extend(report.messages.last());
+        }
+        messages
+    }
+
+    fn is_disturbed(&self, time: Time) -> bool {
+        self.traffic.disturbed_at.is_some_and(|at| at <= time)
+    }
+
+    fn is_long_after_faults(&self, report: &CaseReport) -> bool {
+        let wait = if CaseResult::is_name(&report.name) { PERSISTENT } else { SLOWED_TEST };
+        self.traffic.calm_since.is_some_and(|at| at + wait <= self.now)
+            && !self.traffic.rules.contains(&TestRule::Outage)
+    }
+
+    /// Converts a time of the report. The launcher may have started the execution late, but has
+    /// reported its end at once.
+    fn time(&self, us: u64) -> Time {
+        let before_end = Duration::from_micros(self.report.elapsed_us.saturating_sub(us));
+        self.traffic.contact.nearest_event(self.restraint.before(self.now, before_end))
+    }
+}
+
+/// For each case, whether the span of another one contains the middle of its own.
+fn shared_spans(cases: &[CaseReport]) -> impl Iterator<Item = bool> {
+    let (mut starts, mut ends): (Vec<u64>, Vec<u64>) =
+        cases.iter().map(|case| (case.span_us.start, case.span_us.end)).unzip();
+    starts.sort_unstable();
+    ends.sort_unstable();
+    cases.iter().map(move |CaseReport { span_us, .. }| {
+        let middle = span_us.start.midpoint(span_us.end);
+        let [started, ended] = [&starts, &ends].map(|all| all.partition_point(|us| *us <= middle));
+        started > ended + 1
+    })
+}
+
+/// What identifies an entry of a log in other runs. The entries of a helper all have its caller's
+/// position, so the first word counts too.
+fn log_hash(message: &Message) -> Option<u32> {
+    let position = message.logged_from.as_deref()?;
+    let words = pattern(message.summary.strip_prefix(position).unwrap_or(&message.summary));
+    Some(stable_hash(&format!("{position} {}", words.split(' ').next().unwrap_or_default())))
+}

@@ -1,0 +1,81 @@
+//! What a run alone shows about a failure. Any other failure stays open, for the judge.
+
+use std::collections::BTreeSet;
+
+use super::record::CaseFailure;
+use crate::plan::cases::{CaseResult, CaseVerdict, Reason};
+use crate::plan::cluster_file::definition::TestOptions;
+use crate::plan::service::{TestRule, stable_hash};
+use crate::similarity::signature;
+use crate::workloads::test_program::completion::Requests;
+
+impl CaseFailure {
+    /// `follows_failure` is about the earlier executions.
+    pub(super) fn screen(
+        &self,
+        rules: &BTreeSet<TestRule>,
+        options: &TestOptions,
+        follows_failure: bool,
+    ) -> Reason {
+        let (result, is_in_sweep) = (&self.result, rules.contains(&TestRule::Lenient));
+        let has_failed_request = self.traffic.requests != Requests::Answered;
+        let is_explained = match is_in_sweep {
+            true => self.ends_at_failed_request() || self.is_known_as_honest(rules),
+            false => has_failed_request,
+        };
+        let is_unrecovered = match result.case.as_str() {
+            CaseResult::CHECK => options.allows_failure || !follows_failure,
+            _ => result.is_final && !is_in_sweep && is_explained,
+        };
+        let reason = if !self.is_disturbed {
+            Reason::Flaky
+        } else if !is_in_sweep && !options.allows_failure {
+            Reason::MustPass
+        } else if is_unrecovered {
+            Reason::AfterRecovery
+        } else if self.is_retried && has_failed_request || is_explained && !result.is_final {
+            Reason::FailedRequest
+        } else {
+            self.recorded_reason(rules).unwrap_or(Reason::Open)
+        };
+        let worst = match reason {
+            Reason::Open if is_in_sweep => CaseVerdict::Wrong,
+            Reason::MustPass => CaseVerdict::Review,
+            _ => reason.verdict(),
+        };
+        if options.accepts(result, worst) { Reason::Accepted } else { reason }
+    }
+
+    /// Whether it has followed a failed request, and no later answer.
+    pub(crate) fn ends_at_failed_request(&self) -> bool {
+        self.traffic.requests == Requests::LastFailed
+            && (self.is_located || !self.traffic.has_late_answer)
+            && !(self.traffic.is_refused || self.hangs)
+    }
+
+    /// Whether its message may be the report of a failed request. A case that ignores errors until
+    /// its deadline has the same message whether or not it gets answers.
+    pub(crate) fn may_be_honest(&self) -> bool {
+        let traffic = &self.traffic;
+        traffic.requests != Requests::Answered
+            && !(self.is_located && traffic.has_gone_on || traffic.is_refused || self.hangs)
+            && !self.text.is_empty()
+    }
+
+    /// The rule that its message is the report of a failed request.
+    pub(crate) fn honesty(&self) -> TestRule {
+        TestRule::Honest(stable_hash(&signature(&self.result.message)))
+    }
+
+    pub(crate) fn is_known_as_honest(&self, rules: &BTreeSet<TestRule>) -> bool {
+        self.may_be_honest() && rules.contains(&self.honesty())
+    }
+
+    /// See [`TestRule::Ruled`].
+    fn recorded_reason(&self, rules: &BTreeSet<TestRule>) -> Option<Reason> {
+        rules.iter().find_map(|rule| match rule {
+            TestRule::Ruled(recorded) if recorded.is_like(&self.result) => Some(recorded.reason),
+            _ => None,
+        })
+    }
+}

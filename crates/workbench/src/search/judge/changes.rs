@@ -1,0 +1,190 @@
+//! The plans of the experiments on one failure: replays of its run, each with one change.
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use glomers_world::Side;
+
+use crate::plan::Plan;
+use crate::plan::service::{PointKind, TestRule};
+use crate::run::account::Account;
+use crate::run::nemeses::script::{self, Start, Statement};
+use crate::run::nemeses::{ConnectionFault, Fault, KILL, REACTION_TIME};
+use crate::run::requests::{Entry, MIN_WAIT};
+use crate::run::test_host::{CaseFailure, CaseRun};
+use crate::search::trial::DOWNTIME;
+use crate::workloads::test_program::execution;
+
+/// A test that is cut off may retry forever, so it gets only this much more time than it had taken.
+const OVERTIME: Duration = Duration::from_secs(5);
+/// A suite may report its results only after its other cases have given up too.
+const OVERTIME_OF_SUITE: Duration = Duration::from_secs(60);
+
+/// A failure, with its run.
+pub(super) struct FailedRun<'a> {
+    pub(super) replay: &'a Plan,
+    pub(super) account: Rc<Account>,
+    pub(super) case: CaseRun,
+    pub(super) failure: CaseFailure,
+    /// The faults that began before the failure.
+    pub(super) faults: Vec<Statement>,
+}
+
+/// The plan of an experiment.
+pub(super) struct Change {
+    pub(super) plan: Plan,
+    /// Until this time, its run must equal the failed one.
+    pub(super) at: Duration,
+}
+
+impl FailedRun<'_> {
+    /// Only the first faults.
+    pub(super) fn with_faults(&self, count: usize) -> Change {
+        let (kept, dropped) = self.faults.split_at(count);
+        self.change(dropped.first().map_or(Duration::MAX, |it| it.period().start), kept, [])
+    }
+
+    /// From this time on, the test gets no answer.
+    pub(super) fn cut_off(&self, at: Duration) -> Change {
+        let mut change = self.change(at, &self.faults, [TestRule::CutOff(at), self.timeout()]);
+        change.plan.time_limit = change.plan.time_limit.min(self.case.period.end + DOWNTIME);
+        change
+    }
+
+    /// The test stands still until this long after the faults. Its later requests may be lost.
+    pub(super) fn held(&self, margin: Duration, is_cut_off: bool) -> Option<Change> {
+        let start = self.hold_start()?;
+        let healed = self.faults.iter().map(|fault| fault.period().end).max()?;
+        let mut rules = vec![TestRule::Held(start, healed.saturating_sub(start) + margin)];
+        if is_cut_off {
+            rules.extend(self.loses_writes_from(self.account.test.writes_before(start)));
+        }
+        Some(self.change(start, &self.faults, rules))
+    }
+
+    /// There are no faults, but the test stands still from where the first one met the case, until
+    /// this long after the case could go on.
+    pub(super) fn only_held(&self, margin: Duration) -> Option<Change> {
+        let (begin, failure) = (self.case.period.start, &self.failure);
+        let mut periods = self.faults.iter().map(Statement::period);
+        let healed = periods.clone().map(|it| it.end).chain(failure.traffic.failed_at()).max()?;
+        let later_writes = self.account.test.writes_in(&(healed..failure.at));
+        let resumed = later_writes.first().unwrap_or(&healed);
+        let start = periods.find(|it| begin <= it.end).map_or(begin, |it| it.start.max(begin));
+        let hold = TestRule::Held(start + REACTION_TIME, resumed.saturating_sub(start) + margin);
+        Some(self.change(self.faults.first()?.period().start, &[], [hold]))
+    }
+
+    /// The same faults, but the request that was in flight at the last one is held, and then lost.
+    pub(super) fn never_arrived(&self) -> Option<Change> {
+        let last = self.faults.last()?;
+        let period = last.period();
+        let is_hit = |entry: &&Entry| match &last.fault {
+            Some(Fault::Connection(fault)) => fault.number == entry.connection,
+            Some(
+                Fault::Kill(hosts)
+                | Fault::Pause(hosts)
+                | Fault::Deploy(hosts)
+                | Fault::Reset { nodes: hosts, .. },
+            ) => hosts.contains(&entry.src) || hosts.contains(&entry.dest),
+            _ => false,
+        };
+        let requests = self.account.requests.iter().filter(|it| it.kind == PointKind::Request);
+        let mut earlier = requests.filter(|entry| entry.at < period.start);
+        let in_flight = earlier.clone().rfind(is_hit).filter(|it| period.start < it.at + MIN_WAIT);
+        let number = in_flight?.connection;
+        let sent = earlier.rfind(|it| it.connection == number && !it.is_reply)?.at + REACTION_TIME;
+        let fault = |held| Fault::Connection(ConnectionFault { held, number });
+        let lasts = period.end.saturating_sub(sent) + REACTION_TIME;
+        let mut faults = self.faults.clone();
+        faults.push(statement(sent, Some(lasts), fault(Some(Side::Initiator))));
+        faults.push(statement(period.end, None, fault(None)));
+        faults.sort_by_key(|fault| fault.period().start);
+        Some(self.change(sent, &faults, []))
+    }
+
+    /// No server has a fault, but the test loses the request where an earlier case's trouble began,
+    /// or the next one.
+    pub(super) fn only_interrupted(&self, trouble: &CaseRun, has_arrived: bool) -> Option<Change> {
+        let test = &self.account.test;
+        let failed = trouble.traffic.streaks.first().map(|streak| streak.first_write);
+        let write = failed.or_else(|| test.writes_before(trouble.period.end).checked_sub(1))?;
+        let write = write.checked_sub(test.writes_before(trouble.execution.start))?;
+        let write = write + usize::from(has_arrived);
+        let (mut rules, executions) = match trouble.execution == self.case.execution {
+            true => (vec![TestRule::LosesWrite(write as u64)], 1),
+            false => (self.loses_writes_from(write).to_vec(), 2),
+        };
+        rules.extend([TestRule::Probe, TestRule::EndsEarly]);
+        // This is no replay: the troubled execution becomes the first one.
+        let mut change = self.change(Duration::ZERO, &[], rules);
+        change.plan.operations = Some(vec![execution(0); executions]);
+        change.plan.time_limit = self.replay.test_options().timeout + DOWNTIME;
+        Some(change)
+    }
+
+    /// The hosts restart after the faults. A volatile one would also forget the test's leftovers.
+    pub(super) fn restarted(&self) -> Option<Change> {
+        let mut hosts = self.replay.hosts();
+        hosts.retain(|host| host.accepts(KILL) && !host.is_volatile);
+        let kill = Fault::Kill(hosts.iter().map(|host| host.name.clone()).collect());
+        let at = self.replay.time_limit;
+        let faults = [&self.faults[..], &[statement(at, Some(DOWNTIME), kill)]].concat();
+        // The operations may have ended before the time limit, but not before the last fault.
+        let mut change = self.change(self.faults.last()?.period().start, &faults, []);
+        change.plan.time_limit = at + 2 * DOWNTIME;
+        (!hosts.is_empty()).then_some(change)
+    }
+
+    /// The replay until the end of the case, with these faults and further rules.
+    fn change(
+        &self,
+        at: Duration,
+        faults: &[Statement],
+        rules: impl IntoIterator<Item = TestRule>,
+    ) -> Change {
+        let nemesis_script = Some(script::write(faults));
+        let mut plan = Plan { nemesis_script, fail_fast: false, ..self.replay.clone() };
+        plan.test_rules.extend(rules);
+        let CaseRun { execution, period, .. } = &self.case;
+        if !execution.is_final {
+            plan.test_rules.extend([TestRule::Probe, TestRule::EndsEarly]);
+            if let Some(operations) = &mut plan.operations {
+                operations.retain(|it| it.at < period.end || it.at <= execution.start);
+            }
+        }
+        Change { plan, at: at.min(self.failure.at) }
+    }
+
+    fn loses_writes_from(&self, index: usize) -> [TestRule; 3] {
+        [TestRule::LosesWrite(index as u64), TestRule::StaysCutOff, self.timeout()]
+    }
+
+    /// The timeout of a test that is cut off.
+    fn timeout(&self) -> TestRule {
+        let overtime = if self.case.is_named() { OVERTIME_OF_SUITE } else { OVERTIME };
+        let cases = self.account.test.cases.iter();
+        let longest = cases.map(|case| case.period.end.saturating_sub(case.execution.start)).max();
+        let timeout = longest.unwrap_or_default() + overtime;
+        TestRule::Timeout(timeout.min(self.replay.test_options().timeout))
+    }
+
+    /// The test is held once the fault has done its damage, which may take the test's own timeout.
+    fn hold_start(&self) -> Option<Duration> {
+        let (failure, last) = (&self.failure, self.faults.last()?);
+        let mut start = last.period().start.max(self.case.execution.start);
+        if !failure.traffic.is_refused && !failure.hangs {
+            start = start.max(failure.traffic.failed_at().unwrap_or_default());
+        }
+        // The error of a disk waits for a request.
+        if let Some(Fault::Disk(..)) = last.fault {
+            let last_write = self.account.test.writes_in(&(Duration::ZERO..failure.at)).last()?;
+            start = start.max(last_write.saturating_sub(2 * REACTION_TIME));
+        }
+        Some(start + REACTION_TIME).filter(|start| *start < failure.at)
+    }
+}
+
+fn statement(at: Duration, lasts: Option<Duration>, fault: Fault) -> Statement {
+    Statement { start: Start::At(at), lasts, fault: Some(fault) }
+}

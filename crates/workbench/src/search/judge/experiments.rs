@@ -1,0 +1,363 @@
+//! Runs the experiments on the failures of a test program.
+//!
+//! An experiment is evidence only if it equals the failed run up to its change, the change takes
+//! effect, and it does not disturb the case that it observes. Otherwise it has a [`Flaw`].
+
+use std::collections::BTreeSet;
+use std::rc::Rc;
+use std::time::Duration;
+
+use super::changes::{Change, FailedRun};
+use super::reasoning::{Cause, ControlRuns, Experiment, Reaction, Situation, decide};
+use crate::executor::ExecuteError;
+use crate::plan::Plan;
+use crate::plan::cases::{CaseResult, CaseVerdict, Flaw, Reason, Ruling};
+use crate::plan::service::TestRule;
+use crate::run::CheckedPlan;
+use crate::run::account::Account;
+use crate::run::nemeses::{Fault, KILL};
+use crate::run::replay::Replay;
+use crate::run::requests::MIN_WAIT;
+use crate::run::test_host::{CaseFailure, CaseRun};
+use crate::similarity::{pattern, signature};
+use crate::verdict::Conclusion;
+use crate::workloads::test_program::completion::Requests;
+
+/// A failure at an unknown time is compared with this many streaks of failed requests.
+const MAX_STREAKS: usize = 8;
+
+type Execute<'a> = &'a dyn Fn(CheckedPlan) -> Result<Account, ExecuteError>;
+
+/// The rulings on a run's open failures, up to the first that is wrong. A held test gives the
+/// service `recovery` after the faults.
+pub(super) fn rulings(
+    plan: &CheckedPlan,
+    run: &Conclusion,
+    recovery: Duration,
+    execute: Execute<'_>,
+) -> Result<Vec<Ruling>, ExecuteError> {
+    let (account, options) = (Rc::new(run.facts.account.clone()), plan.test_options());
+    let replay = Replay::of_recorded_run(plan, &account.test.history, &run.faults)?;
+    let cases = account.test.cases.iter();
+    let all = cases.flat_map(|case| case.failures.iter().map(move |failure| (case, failure)));
+    let mut open = Vec::from_iter(all.filter(|(_, failure)| failure.is_open()));
+    // The last try after the recovery says more than the earlier ones.
+    open.sort_by_key(|(_, failure)| failure.is_retried);
+
+    let (mut known, mut honest) = (Vec::new(), BTreeSet::new());
+    let mut decided: Vec<(&CaseFailure, Ruling)> = Vec::new();
+    for (case, failure) in open {
+        let mut ruling = Ruling { failure: failure.id, reason: Reason::FailedRequest, flaw: None };
+        if let Some((_, earlier)) = decided.iter().find(|(it, _)| is_recurrence(it, failure)) {
+            ruling = Ruling { failure: failure.id, ..*earlier };
+        } else if failure.result.is_final || !failure.is_known_as_honest(&honest) {
+            let mut faults = replay.checked().faults().to_vec();
+            faults.retain(|fault| fault.period().start <= failure.at);
+            let (account, case, failure) = (Rc::clone(&account), case.clone(), failure.clone());
+            let failed = FailedRun { replay: replay.plan(), account, case, failure, faults };
+            let experiments =
+                Experiments { failed, recovery, execute, known: &mut known, flaw: None };
+            (ruling.reason, ruling.flaw) = experiments.conclude()?;
+        }
+        honest.extend((ruling.reason == Reason::FailedRequest).then(|| failure.honesty()));
+        if options.accepts(&failure.result, ruling.reason.verdict()) {
+            (ruling.reason, ruling.flaw) = (Reason::Accepted, None);
+        }
+        decided.push((failure, ruling));
+        if ruling.reason.verdict() == CaseVerdict::Wrong {
+            break;
+        }
+    }
+    Ok(decided.into_iter().map(|(_, ruling)| ruling).collect())
+}
+
+/// Whether a case has the same failure again, after the same kind of traffic.
+fn is_recurrence(earlier: &CaseFailure, later: &CaseFailure) -> bool {
+    earlier.result.is_like(&later.result)
+        && earlier.traffic.requests == later.traffic.requests
+        && likeness(earlier, later) == Reaction::Same
+}
+
+/// The experiments on one failure.
+struct Experiments<'a> {
+    failed: FailedRun<'a>,
+    recovery: Duration,
+    execute: Execute<'a>,
+    /// The experiments so far, which the failures of a run often share.
+    known: &'a mut Vec<(Plan, Rc<Account>)>,
+    /// That of the first invalid experiment.
+    flaw: Option<Flaw>,
+}
+
+/// Why the experiments on a failure end early.
+enum Abort {
+    /// The run does not repeat, so no experiment on it is evidence.
+    Diverged,
+    Failed(ExecuteError),
+}
+
+impl ControlRuns for Experiments<'_> {
+    type Error = Abort;
+
+    fn situation(&self) -> Situation {
+        let FailedRun { replay, case, failure, faults, .. } = &self.failed;
+        let mut others = case.failures.iter().filter(|other| other.id != failure.id);
+        let has_given_up = others.any(CaseFailure::may_be_honest);
+        Situation {
+            cause: match &faults[..] {
+                [] => Cause::Overlap,
+                all if all.iter().all(|it| matches!(it.fault, Some(Fault::Stall { .. }))) => {
+                    Cause::Stall
+                }
+                _ => Cause::Fault,
+            },
+            is_final: case.execution.is_final,
+            is_check: case.name == CaseResult::CHECK,
+            is_concurrent: replay.concurrency > 1,
+            follows_trouble: self.trouble().is_some(),
+            retries: !replay.test_rules.contains(&TestRule::Fragile) && !has_given_up,
+            has_failed_request: failure.traffic.requests != Requests::Answered,
+            may_be_honest: failure.may_be_honest(),
+            lacks_message: failure.text.is_empty(),
+            is_retried: failure.is_retried,
+            is_unfinished: failure.is_unfinished,
+            has_polled: failure.traffic.has_polled,
+            has_slept: failure.traffic.has_slept,
+            is_refused: failure.traffic.is_refused,
+            hangs: failure.hangs,
+        }
+    }
+
+    fn drop_later_faults(&mut self) -> Result<(), Abort> {
+        while let [earlier @ .., last] = &self.failed.faults[..]
+            && !earlier.is_empty()
+            && last.period().start >= self.failed.case.execution.start
+        {
+            let account = self.run(self.failed.with_faults(earlier.len()))?;
+            let Some(case) = self.counterpart(&account) else { break };
+            let is_same = |it: &&CaseFailure| likeness(&self.failed.failure, it) == Reaction::Same;
+            let Some(failure) = case.failures.iter().find(is_same) else { break };
+            (self.failed.case, self.failed.failure) = (case.clone(), failure.clone());
+            self.failed.faults.pop();
+            self.failed.account = account;
+        }
+        Ok(())
+    }
+
+    fn reaction(&mut self, experiment: Experiment) -> Result<Reaction, Abort> {
+        let failed = &self.failed;
+        // A hold takes effect in any run that is equal until then, since it precedes the failure.
+        let change = match experiment {
+            Experiment::WithoutFaults => Some(failed.with_faults(0)),
+            Experiment::Held => failed.held(self.recovery, false),
+            Experiment::HeldAndCutOff => failed.held(self.recovery, true),
+            Experiment::OnlyHeld => failed.only_held(self.recovery),
+            Experiment::OnlyDelayed => failed.only_held(MIN_WAIT),
+            Experiment::NeverArrived => return self.never_arrived(),
+            Experiment::CutOff => return self.cut_off(),
+            Experiment::Restarted => return self.restarted(),
+            Experiment::OnlyInterrupted { has_arrived } => {
+                return self.only_interrupted(has_arrived);
+            }
+        };
+        change.map_or(Ok(Reaction::Impossible), |change| self.observe(change))
+    }
+}
+
+impl Experiments<'_> {
+    fn conclude(mut self) -> Result<(Reason, Option<Flaw>), ExecuteError> {
+        match decide(&mut self) {
+            Ok(reason) if reason.verdict() == CaseVerdict::Review => Ok((reason, self.flaw)),
+            Ok(reason) => Ok((reason, None)),
+            Err(Abort::Diverged) => Ok((Reason::Unconfirmed, Some(Flaw::Diverged))),
+            Err(Abort::Failed(error)) => Err(error),
+        }
+    }
+
+    fn cut_off(&mut self) -> Result<Reaction, Abort> {
+        let failure = &self.failed.failure;
+        let reaction = match failure.traffic.failed_at().filter(|_| failure.is_located) {
+            Some(failed_at) => self.observe(self.failed.cut_off(failed_at))?,
+            None => self.cut_off_after_each_streak()?,
+        };
+        // A test may have one message for errors and wrong answers, which the cut itself causes.
+        if reaction == Reaction::Same && self.survives_failed_request()? {
+            return Ok(self.reject(Flaw::Disturbed));
+        }
+        Ok(reaction)
+    }
+
+    /// Finds the first failed requests after which the failure needs no more answers. They explain
+    /// it, unless it may have preceded them.
+    fn cut_off_after_each_streak(&mut self) -> Result<Reaction, Abort> {
+        self.drop_later_faults()?;
+        let FailedRun { case, failure, faults, .. } = &self.failed;
+        let last_fault = faults.last().map_or(Duration::ZERO, |fault| fault.period().start);
+        let since = last_fault.max(case.period.start);
+        let streaks = failure.traffic.streaks.clone();
+        let mut is_same =
+            |at| Ok::<_, Abort>(self.observe(self.failed.cut_off(at))? == Reaction::Same);
+        for streak in streaks.iter().filter(|it| it.end >= last_fault).take(MAX_STREAKS) {
+            if is_same(streak.end)? {
+                let needs_earlier_answer = match streak.last_answer.filter(|at| *at > since) {
+                    Some(answer) => is_same(answer)? && !is_same(since)?,
+                    None => false,
+                };
+                return Ok(if needs_earlier_answer { Reaction::Different } else { Reaction::Same });
+            }
+        }
+        Ok(Reaction::Different)
+    }
+
+    /// Whether the case passes despite its failed request, if that request never arrives.
+    fn survives_failed_request(&mut self) -> Result<bool, Abort> {
+        let Some(change) = self.failed.never_arrived() else { return Ok(false) };
+        let (account, own) = (self.run(change)?, &self.failed.case.traffic.errors);
+        let case = self.counterpart(&account);
+        Ok(case.is_some_and(|case| !case.has_failed() && case.traffic.errors == *own))
+    }
+
+    fn never_arrived(&mut self) -> Result<Reaction, Abort> {
+        let Some(change) = self.failed.never_arrived() else { return Ok(Reaction::Impossible) };
+        let (held_at, account) = (change.at, self.run(change)?);
+        if !account.hits().any(|fault| fault.start == account.ready + held_at) {
+            return Ok(self.reject(Flaw::Missed));
+        }
+        Ok(self.compare(self.counterpart(&account)))
+    }
+
+    fn only_interrupted(&mut self, has_arrived: bool) -> Result<Reaction, Abort> {
+        let Some(trouble) = self.trouble().cloned() else { return Ok(Reaction::Impossible) };
+        let Some(change) = self.failed.only_interrupted(&trouble, has_arrived) else {
+            return Ok(Reaction::Impossible);
+        };
+        let account = self.run(change)?;
+        let is_same_execution = trouble.execution == self.failed.case.execution;
+        let observed = find(&account, usize::from(!is_same_execution), &self.failed.case);
+        let Some(&last_loss) = account.test.losses.last() else {
+            return Ok(self.reject(Flaw::Missed));
+        };
+        // Where the periods of cases overlap, a failure shows which of them has lost the request.
+        let has_hit_other =
+            is_same_execution && find(&account, 0, &trouble).is_some_and(CaseRun::has_failed);
+        if observed.is_some_and(|case| case.period.start <= last_loss) && !has_hit_other {
+            return Ok(self.reject(Flaw::Disturbed));
+        }
+        Ok(self.compare(observed))
+    }
+
+    /// A failure after the restart says nothing about a server that was not restarted.
+    fn restarted(&mut self) -> Result<Reaction, Abort> {
+        let Some(change) = self.failed.restarted() else { return Ok(self.reject(Flaw::Missed)) };
+        let reaction = self.observe(change)?;
+        let hosts = self.failed.replay.hosts();
+        let mut servers = hosts.iter().filter(|host| !host.kind.is_driver());
+        let is_complete = servers.all(|host| host.accepts(KILL) && !host.is_volatile);
+        Ok(match reaction == Reaction::Passes || is_complete {
+            true => reaction,
+            false => self.reject(Flaw::Missed),
+        })
+    }
+
+    /// An earlier case that may have left something undone, preferably of the same execution. A
+    /// fixture may ignore its errors.
+    fn trouble(&self) -> Option<&CaseRun> {
+        let (own, cases) = (&self.failed.case, &self.failed.account.test.cases);
+        let (listed_before, rest) = cases.split_at(cases.iter().position(|case| case == own)?);
+        let is_neighbor = |case: &&CaseRun| case.execution == own.execution;
+        let earlier = listed_before.iter().filter(|case| {
+            (!case.execution.is_final || self.failed.failure.is_retried && is_neighbor(case))
+                && (case.has_failed() || case.is_named() && case.traffic.failed_at().is_some())
+        });
+        // The order of a report need not be that of the execution.
+        let unordered = rest.iter().filter(is_neighbor).filter(|case| {
+            case.period == own.period
+                && case.name != own.name
+                && case.has_failed()
+                && !case.execution.is_final
+        });
+        earlier.chain(unordered).min_by_key(|case| {
+            (!is_neighbor(case), case.execution.index, case.is_shared && !case.has_failed())
+        })
+    }
+
+    fn observe(&mut self, change: Change) -> Result<Reaction, Abort> {
+        let account = self.run(change)?;
+        Ok(self.compare(self.counterpart(&account)))
+    }
+
+    /// Every experiment runs here, so none that differs before its change is evidence.
+    fn run(&mut self, Change { plan, at }: Change) -> Result<Rc<Account>, Abort> {
+        let account = match self.known.iter().find(|(known, _)| *known == plan) {
+            Some((_, account)) => Rc::clone(account),
+            None => {
+                let checked = CheckedPlan::new(plan.clone()).map_err(ExecuteError::from);
+                let account = Rc::new(checked.and_then(self.execute).map_err(Abort::Failed)?);
+                self.known.push((plan, Rc::clone(&account)));
+                account
+            }
+        };
+        // Without its later faults, a run may end sooner, or begin its recovery sooner.
+        let cases = account.test.cases.iter().filter(|case| !case.execution.is_final);
+        let at = cases.map(|case| case.period.end).max().map_or(at, |end| end.min(at));
+        let is_repeated =
+            account.test.digest.before(at) == self.failed.account.test.digest.before(at);
+        if is_repeated { Ok(account) } else { Err(Abort::Diverged) }
+    }
+
+    fn reject(&mut self, flaw: Flaw) -> Reaction {
+        self.flaw.get_or_insert(flaw);
+        Reaction::Invalid
+    }
+
+    /// The failed case in a replay of its run.
+    fn counterpart<'a>(&self, account: &'a Account) -> Option<&'a CaseRun> {
+        let (own, mut cases) = (&self.failed.case, account.test.cases.iter());
+        let is_check = |case: &CaseRun| case.name == CaseResult::CHECK;
+        let execution = match own.execution.is_final {
+            true => cases.rfind(|case| is_check(case) == is_check(own))?.execution,
+            false => own.execution,
+        };
+        find(account, execution.index, own)
+    }
+
+    fn compare(&self, other: Option<&CaseRun>) -> Reaction {
+        let FailedRun { case, failure, .. } = &self.failed;
+        let Some(CaseRun { failures, .. }) = other else { return Reaction::Different };
+        let has = |reaction| failures.iter().any(|other| likeness(failure, other) == reaction);
+        let is_old = |new| case.failures.iter().any(|old| likeness(old, new) == Reaction::Same);
+        if failures.is_empty() {
+            Reaction::Passes
+        } else if has(Reaction::Same) {
+            Reaction::Same
+        } else if has(Reaction::Similar) {
+            Reaction::Similar
+        } else if failures.iter().all(is_old) {
+            Reaction::Gone
+        } else {
+            Reaction::Different
+        }
+    }
+}
+
+/// A case in one execution of another run. That run may need fewer attempts. A whole execution is
+/// a case only if it fails by itself, so its worst case takes its place.
+fn find<'a>(account: &'a Account, execution: usize, own: &CaseRun) -> Option<&'a CaseRun> {
+    let mut cases = account.test.cases.iter().filter(|case| case.execution.index == execution);
+    match own.is_named() {
+        true => cases.rfind(|case| case.name == own.name && case.occurrence <= own.occurrence),
+        false => cases.max_by_key(|case| case.has_failed()),
+    }
+}
+
+/// `Same`, `Similar` or `Different`.
+fn likeness(own: &CaseFailure, other: &CaseFailure) -> Reaction {
+    let has_recovered = own.traffic.is_refused && !other.traffic.is_refused;
+    if has_recovered || pattern(&own.text) != pattern(&other.text) {
+        Reaction::Different
+    } else if signature(&own.text) == signature(&other.text) {
+        Reaction::Same
+    } else {
+        Reaction::Similar
+    }
+}

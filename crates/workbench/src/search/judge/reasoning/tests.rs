@@ -1,0 +1,118 @@
+use glomers_node::Random;
+
+use super::Reaction::Impossible;
+use super::*;
+
+const BEFORE: Experiment = OnlyInterrupted { has_arrived: false };
+const AFTER: Experiment = OnlyInterrupted { has_arrived: true };
+
+/// Fails with the first experiment that it has no reaction to.
+struct Table<'a>(Situation, &'a [(Experiment, Reaction)]);
+
+impl ControlRuns for Table<'_> {
+    type Error = Experiment;
+
+    fn situation(&self) -> Situation {
+        self.0
+    }
+
+    fn drop_later_faults(&mut self) -> Result<(), Experiment> {
+        Ok(())
+    }
+
+    fn reaction(&mut self, experiment: Experiment) -> Result<Reaction, Experiment> {
+        let known = self.1.iter().find(|(known, _)| *known == experiment);
+        known.map(|&(_, reaction)| reaction).ok_or(experiment)
+    }
+}
+
+/// Asserts that exactly these experiments are made, in this order.
+#[track_caller]
+fn check(case: Situation, reactions: &[(Experiment, Reaction)], reason: Reason) {
+    for (done, (next, _)) in reactions.iter().enumerate() {
+        assert_eq!(decide(&mut Table(case, &reactions[..done])), Err(*next));
+    }
+    assert_eq!(decide(&mut Table(case, reactions)), Ok(reason));
+}
+
+#[test]
+fn each_reason_follows_from_its_experiments() {
+    let answered = Situation::default();
+    let failed = Situation { has_failed_request: true, may_be_honest: true, ..answered };
+    let polling = Situation { has_slept: true, has_polled: true, ..answered };
+    let last = Situation { is_final: true, follows_trouble: true, ..failed };
+    let (held, patient, calm) = ((Held, Same), (OnlyHeld, Passes), (WithoutFaults, Passes));
+    let (twice, never) = ((NeverArrived, Passes), (NeverArrived, Same));
+
+    check(failed, &[(CutOff, Same)], Reason::FailedRequest);
+    check(failed, &[(CutOff, Similar), held, patient, never], Reason::Continued);
+    check(failed, &[(CutOff, Different), held, patient, twice, calm], Reason::Arrival);
+    check(
+        Situation { is_refused: true, may_be_honest: false, ..failed },
+        &[held, patient, calm],
+        Reason::Stuck,
+    );
+    check(failed, &[(CutOff, Different), (Held, Passes), twice, calm], Reason::Transient);
+    check(failed, &[(CutOff, Different), (Held, Passes), never], Reason::Late);
+    check(polling, &[(Held, Passes)], Reason::Late);
+    check(polling, &[held, patient, never, (HeldAndCutOff, Different), calm], Reason::Lasting);
+    check(answered, &[held, patient, never, (HeldAndCutOff, Same)], Reason::AnswerDuringFault);
+    check(answered, &[(Held, Passes)], Reason::AnswerDuringFault);
+    check(answered, &[held, (OnlyHeld, Same), (OnlyDelayed, Same), calm], Reason::Delayed);
+    check(answered, &[held, (OnlyHeld, Same), (OnlyDelayed, Passes)], Reason::TimeSensitive);
+    check(answered, &[held, patient, twice, (WithoutFaults, Same)], Reason::Flaky);
+    check(last, &[(BEFORE, Same), (Restarted, Same)], Reason::Leftovers);
+    check(last, &[(BEFORE, Same), (Restarted, Invalid)], Reason::MaybeLeftovers);
+    check(last, &[(BEFORE, Passes), (AFTER, Invalid), (Restarted, Same)], Reason::MaybeLeftovers);
+    check(failed, &[(CutOff, Different), held, patient, (NeverArrived, Gone)], Reason::Continued);
+    let hung = Situation { is_unfinished: true, hangs: true, follows_trouble: true, ..answered };
+    check(hung, &[held, patient], Reason::Hangs);
+    check(last, &[(BEFORE, Passes), (AFTER, Passes), (Restarted, Same)], Reason::MaybeLeftovers);
+    check(
+        last,
+        &[(BEFORE, Passes), (AFTER, Passes), (Restarted, Passes), calm],
+        Reason::NeedsRestart,
+    );
+}
+
+#[test]
+fn without_valid_experiments_a_case_is_neither_excused_nor_blamed() {
+    let experiments = [
+        WithoutFaults,
+        CutOff,
+        Held,
+        HeldAndCutOff,
+        OnlyHeld,
+        OnlyDelayed,
+        NeverArrived,
+        BEFORE,
+        AFTER,
+        Restarted,
+    ];
+    let mut random = Random::derive(1, "reasoning");
+    for _ in 0..2_000 {
+        let mut flag = || random.chance(0.5);
+        let reactions = experiments.map(|it| (it, if flag() { Impossible } else { Invalid }));
+        let case = Situation {
+            is_final: flag(),
+            is_check: flag(),
+            follows_trouble: flag(),
+            retries: flag(),
+            has_failed_request: flag(),
+            may_be_honest: flag(),
+            lacks_message: flag(),
+            is_retried: flag(),
+            is_unfinished: flag(),
+            has_polled: flag(),
+            has_slept: flag(),
+            is_refused: flag(),
+            hangs: flag(),
+            ..Situation::default()
+        };
+        assert_eq!(
+            decide(&mut Table(case, &reactions)).map(Reason::verdict),
+            Ok(CaseVerdict::Review),
+            "{case:?}"
+        );
+    }
+}

@@ -1,0 +1,60 @@
+//! The runs of the probe that were not valid. Each becomes a seed of the sweep, so it is judged,
+//! stored and merged like any other.
+
+use std::time::Duration;
+
+use glomers_check::{AvailabilityGoal, Validity};
+use serde::{Deserialize, Serialize};
+
+use crate::plan::Plan;
+use crate::search::judge::Run;
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct FailedProbe {
+    /// What the run did.
+    pub(crate) description: String,
+    /// Otherwise it only has failed cases, which experiments excuse in most sweeps.
+    pub(crate) is_invalid: bool,
+    /// Without the files that it shares with the sweep.
+    plan: Plan,
+}
+
+/// No number in the plan of a run is NaN.
+impl Eq for FailedProbe {}
+
+impl FailedProbe {
+    /// `None` if the run is valid.
+    pub(super) fn of<T>(Run { plan, conclusion, .. }: &Run<T>, faults: &str) -> Option<Self> {
+        (conclusion.validity != Validity::Valid).then(|| Self {
+            description: format!("the probe's run with {faults}"),
+            is_invalid: conclusion.validity == Validity::Invalid,
+            plan: Plan { cluster: None, workload_file: None, ..Plan::clone(plan) },
+        })
+    }
+
+    /// `None` unless the run of a workload has a violation. Its load is too light for any metric.
+    pub(super) fn of_violation<T>(run: &Run<T>, faults: &str) -> Option<Self> {
+        run.conclusion.failure.as_ref().filter(|failure| !failure.needs_whole_run())?;
+        Self::of(run, faults)
+    }
+
+    /// The part of the run before its first fault, which began at this time.
+    pub(super) fn until(self, time_limit: Duration) -> Self {
+        Self { plan: Plan { time_limit, nemesis_script: None, ..self.plan }, ..self }
+    }
+
+    /// The same run, with the recovery time and the rules of the sweep's other seeds.
+    pub(crate) fn plan(&self, base: &Plan) -> Plan {
+        let mut plan = Plan {
+            cluster: base.cluster.clone(),
+            workload_file: base.workload_file.clone(),
+            recovery: base.recovery,
+            expectations: Vec::new(),
+            availability: AvailabilityGoal::None,
+            test_rules: &self.plan.test_rules | &base.test_rules,
+            ..self.plan.clone()
+        };
+        plan.load.waits_for_recovery = base.load.waits_for_recovery;
+        plan
+    }
+}

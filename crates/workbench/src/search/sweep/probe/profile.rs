@@ -1,0 +1,121 @@
+//! How a test program behaves: which errors it expects, what it logs, and how it takes a lost
+//! request. A sweep and a regression test learn this alike, from the present version of the test.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::baseline::{ProbeError, baseline};
+use crate::executor::{ExecuteError, Executor};
+use crate::plan::cases::CaseResult;
+use crate::plan::service::{Point, PointKind, TestRule};
+use crate::plan::{FaultScript, KillStorage, Plan};
+use crate::run::CheckedPlan;
+use crate::run::test_host::CaseRun;
+use crate::search::judge::Run;
+use crate::search::points::points;
+use crate::search::trial::{self, Action, DOWNTIME, Trial};
+use crate::verdict::Conclusion;
+
+#[derive(Default)]
+pub(crate) struct TestProfile {
+    /// How long one execution takes without faults.
+    pub(crate) duration: Duration,
+    /// In the order of the suite.
+    pub(crate) cases: Vec<String>,
+    pub(super) rules: BTreeSet<TestRule>,
+}
+
+impl TestProfile {
+    /// Runs the whole test of a seed's plan without faults, and then with lost requests.
+    pub(crate) fn learn(seed: &Plan, executor: &Executor<'_>) -> Result<Self, ProbeError> {
+        let plan = Plan { test_rules: BTreeSet::new(), time_limit: DOWNTIME, ..trial::calm(seed) };
+        let Some((_, baseline)) = baseline(&plan, executor)? else { return Ok(Self::default()) };
+        let mut profile = Self::of(&baseline);
+        let losses = CheckedPlan::new(lost_requests(&profile.probe(&plan), &baseline));
+        profile
+            .add_losses(&Run::execute(losses.map_err(ExecuteError::from)?, executor)?.conclusion);
+        Ok(profile)
+    }
+
+    /// What the valid run without faults shows.
+    pub(super) fn of(baseline: &Conclusion) -> Self {
+        let names = cases(baseline).iter().map(|case| &case.name);
+        Self {
+            duration: duration(baseline),
+            cases: distinct(names.filter(|name| *name != CaseResult::CHECK)),
+            rules: expectations(baseline).collect(),
+        }
+    }
+
+    /// Adds the run of [`lost_requests`].
+    pub(super) fn add_losses(&mut self, run: &Conclusion) {
+        self.rules.extend(has_failed(run).then_some(TestRule::Fragile));
+        self.add_faults(run);
+    }
+
+    /// Adds what passing cases have logged under faults, and how others report a failed request.
+    pub(super) fn add_faults(&mut self, run: &Conclusion) {
+        let entries = cases(run).iter().flat_map(|case| &case.log_entries);
+        self.rules.extend(entries.copied().map(TestRule::Expects));
+        let failures = run.facts.account.test.failures();
+        let honest = failures.filter(|it| it.ends_at_failed_request() && !it.traffic.has_slept);
+        self.rules.extend(honest.map(|failure| failure.honesty()));
+    }
+
+    /// A run that only observes one execution.
+    pub(super) fn probe(&self, plan: &Plan) -> Plan {
+        self.applied_to(Plan {
+            seed: 0,
+            time_limit: 2 * self.duration + DOWNTIME,
+            nemesis_kill_storage: KillStorage::Kept,
+            test_rules: BTreeSet::from([TestRule::Lenient, TestRule::Probe]),
+            ..trial::calm(plan)
+        })
+    }
+
+    /// The plan with these rules in place of those that were learned earlier.
+    pub(crate) fn applied_to(&self, mut plan: Plan) -> Plan {
+        plan.test_rules.retain(|rule| !rule.is_learned());
+        plan.test_rules.extend(self.rules.iter().cloned());
+        plan
+    }
+}
+
+/// A run that loses the last request of each kind that the test sends, which can't harm a test that
+/// retries.
+pub(super) fn lost_requests(probe: &Plan, baseline: &Conclusion) -> Plan {
+    let entries = &baseline.facts.account.requests;
+    let mut own = points(&probe.hosts(), entries, cases(baseline), |entry| entry.name.clone());
+    own.retain(|point| point.kind != PointKind::Sync && !probe.nodes.contains(&point.src));
+    let lose = |point: &Point| {
+        let trial = Trial::new(Action::LoseRequest, Some(point), Duration::ZERO);
+        Trial { occurrence: point.occurrences.len() - 1, ..trial }.script(probe)
+    };
+    let script: String = own.iter().map(lose).collect();
+    Plan { nemesis_script: Some(FaultScript::new(script)), ..probe.clone() }
+}
+
+/// The errors and the log entries of the cases in a run without faults.
+pub(crate) fn expectations(run: &Conclusion) -> impl Iterator<Item = TestRule> {
+    let hashes = cases(run).iter().flat_map(|case| case.traffic.errors.union(&case.log_entries));
+    hashes.copied().map(TestRule::Expects)
+}
+
+/// How long the first execution has taken.
+pub(super) fn duration(Conclusion { facts, .. }: &Conclusion) -> Duration {
+    facts.executions.first().map_or(Duration::ZERO, |it| it.end.saturating_sub(facts.account.ready))
+}
+
+pub(super) fn has_failed(run: &Conclusion) -> bool {
+    run.facts.executions.iter().any(|execution| !execution.is_ok)
+        || cases(run).iter().any(CaseRun::has_failed)
+}
+
+pub(super) fn cases(run: &Conclusion) -> &[CaseRun] {
+    &run.facts.account.test.cases
+}
+
+pub(super) fn distinct<'a>(names: impl Iterator<Item = &'a String>) -> Vec<String> {
+    let mut seen = BTreeSet::new();
+    names.filter(|name| seen.insert(*name)).cloned().collect()
+}

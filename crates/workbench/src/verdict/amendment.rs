@@ -1,0 +1,73 @@
+//! Adds what control runs have shown to the facts of a finished run, and decides it again.
+
+use glomers_check::internal::CompactSort;
+use glomers_check::{Checker, Finding, Validity, Value};
+
+use super::conclusion::Conclusion;
+use super::decision::{Outcome, decide};
+use super::facts::{Check, Part};
+use super::findings::bounded;
+use super::results::{Entry, add_entry, render};
+use super::sentence;
+use super::warnings::{self, Warning, WarningKind};
+use crate::plan::Plan;
+use crate::plan::cases::Ruling;
+use crate::workloads::test_program::Executions;
+use crate::workloads::test_program::completion::with_rulings;
+
+impl Conclusion {
+    /// Adds rulings on the failures of a test program.
+    pub(crate) fn add_rulings(&mut self, plan: &Plan, rulings: Vec<Ruling>) {
+        let (facts, mut checker) = (&mut self.facts, Box::<Executions>::default());
+        facts.account.test.apply(&rulings);
+        facts.rulings.extend(rulings);
+        for entry in &facts.account.test.history {
+            checker.observe(&with_rulings(entry, &facts.rulings));
+        }
+        let verdict = checker.finish();
+        facts.checks.retain(|check| check.part != Part::Workload);
+        facts.checks.push(Check::of_history(Part::Workload, &verdict, true));
+        self.decide_again(plan, Entry::Part(Part::Workload, verdict.results));
+    }
+
+    /// Adds a reason why the run may have passed only by chance.
+    pub(crate) fn add_doubt(&mut self, plan: &Plan, reason: String) {
+        let results = Value::record([("error", Value::string(&reason))]);
+        let findings = vec![Finding::new(reason, [])];
+        self.facts.checks.push(Check::new(Part::VirtualTime, Validity::Unknown, findings));
+        self.decide_again(plan, Entry::Part(Part::VirtualTime, results));
+    }
+
+    fn decide_again(&mut self, plan: &Plan, changed: Entry) {
+        let outcome = decide(&self.facts);
+        let rendered = render(vec![changed], &outcome);
+        for (part, _) in &outcome.parts {
+            if let Some(results) = rendered.get(part.key()) {
+                add_entry(&mut self.results, part.key(), results.clone());
+            }
+        }
+        let Outcome { validity, findings, mut doubts, mut remarks, failure, excused, .. } = outcome;
+        if validity == Validity::Invalid {
+            remarks.append(&mut doubts);
+        }
+        self.replace_remarks(remarks);
+        self.results.insert("valid?", validity.to_value());
+        self.validity = validity;
+        self.failure = (validity == Validity::Invalid).then_some(failure);
+        self.excused = excused.filter(|_| validity == Validity::Unknown);
+        self.findings = bounded([findings, doubts].concat());
+        self.headline = sentence::take_headline(&mut self.findings);
+        self.sentence =
+            sentence::verdict(plan, &self.facts, validity, self.counts, self.headline.as_ref());
+    }
+
+    fn replace_remarks(&mut self, remarks: Vec<Finding>) {
+        self.warnings.retain(|warning| warning.kind != WarningKind::Checker);
+        self.warnings.extend(remarks.into_iter().map(Warning::of_finding));
+        self.warnings.compact_sort_by_key(|warning| warning.kind);
+        self.results.remove("warnings");
+        if !self.warnings.is_empty() {
+            add_entry(&mut self.results, "warnings", warnings::to_value(&self.warnings));
+        }
+    }
+}
