@@ -33,6 +33,7 @@ mod projects;
 mod protocol_page;
 mod released;
 mod run_page;
+mod runners;
 mod strategies;
 mod support;
 mod sweeps;

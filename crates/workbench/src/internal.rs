@@ -2,6 +2,7 @@
 
 pub use crate::plan::cases::{CaseRequest, CaseResult, CaseVerdict, Ruling};
 pub use crate::plan::cluster_file::accepted::Accepted;
+pub use crate::plan::cluster_file::case_placeholder::CasePlaceholder;
 pub use crate::plan::cluster_file::definition::CASE;
 pub use crate::plan::service::{Survey, TestRule};
 pub use crate::plan::suite::{CaseReport, CaseStatus, Message, SuiteEnd, SuiteReport};

@@ -3,6 +3,7 @@
 //! `docs/src/cluster-file.md` describes the format. [`crate::run::servers`] runs it.
 //!
 //! - `template`: texts with placeholders;
+//! - `case_placeholder`: the placeholders for the name of a test's case;
 //! - `words`: splits a command into words, and finds shell syntax in it;
 //! - `definition`: what a file says about each node;
 //! - `parse`: reads a file, and reports mistakes with line and column;
@@ -10,6 +11,7 @@
 //! - `image`: the files that the `prepare` commands have created.
 
 pub(crate) mod accepted;
+pub(crate) mod case_placeholder;
 pub(crate) mod definition;
 pub(crate) mod image;
 mod parse;

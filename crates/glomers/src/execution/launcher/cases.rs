@@ -2,11 +2,13 @@
 //!
 //! - `tap`, `go` and `junit`: one reader for each format;
 //! - `text`: the text and the summary of a message;
-//! - `reports`: what a reader has found.
+//! - `reports`: what a reader has found;
+//! - `selection`: the command that runs one case.
 
 mod go;
 mod junit;
 mod reports;
+mod selection;
 mod tap;
 mod text;
 
@@ -16,6 +18,7 @@ use glomers_world::internal::Secrets;
 use self::go::Go;
 use self::junit::Results;
 pub(super) use self::reports::Reports;
+pub(super) use self::selection::select;
 use self::tap::Tap;
 
 /// Separates a case's class from its name, in JUnit XML.
@@ -61,26 +64,6 @@ impl Reader {
         }
         reports
     }
-}
-
-/// The command that runs only this case. `None` if a shell might interpret its name.
-pub(super) fn select(
-    command: &ServerCommand,
-    case: &str,
-    has_class: bool,
-) -> Option<ServerCommand> {
-    let (class, name) =
-        case.split_once(CLASS_SEPARATOR).filter(|_| has_class).unwrap_or(("", case));
-    let is_plain = case.chars().all(|it| it.is_alphanumeric() || "_-./:".contains(it));
-    let mut command = command.clone();
-    for argument in &mut command.arguments {
-        let replaced = argument.replace("{class}", class).replace("{case}", name);
-        if replaced != *argument && argument.contains(char::is_whitespace) && !is_plain {
-            return None;
-        }
-        *argument = replaced;
-    }
-    Some(command)
 }
 
 #[cfg(test)]

@@ -96,8 +96,13 @@ impl Tasks {
         let wanted: Option<CaseRequest> = serde_json::from_value(request["body"]["cases"].clone())?;
         let CaseRequest { only, results, timeout_ms } = wanted.clone().unwrap_or_default();
         let single = self.commands.iter().find(|command| command.name == CASE).zip(only);
-        let single =
-            single.and_then(|(single, case)| cases::select(single, &case, results.is_some()));
+        let single = single.and_then(|(single, case)| {
+            let explain = |reason: &String| {
+                let text = format!("running the whole suite instead of {case:?}, because {reason}");
+                log(format!("[{}] {text}\n", command.name).as_bytes());
+            };
+            cases::select(single, &case, results.is_some()).inspect_err(explain).ok()
+        });
         let mut chosen = single.unwrap_or_else(|| command.clone());
         chosen.name.clone_from(&command.name);
         chosen.timeout = timeout_ms.map(Duration::from_millis).or(command.timeout);

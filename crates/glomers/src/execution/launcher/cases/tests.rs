@@ -300,18 +300,3 @@ fn too_many_results_are_truncated_but_keep_the_failures() {
     assert!(reports.truncation.is_some() && reports.cases.len() * 100_000 < reports::MAX_BYTES);
     assert_eq!(reports.cases.iter().filter(|case| case.status == CaseStatus::Failed).count(), 4);
 }
-
-#[test]
-fn a_name_never_becomes_code() {
-    let selected = |argument: &str, case| {
-        let command = serde_json::json!({
-            "name": "case", "program": "sh", "arguments": [argument], "variables": [],
-            "is_unprivileged": false,
-        });
-        let command = serde_json::from_value(command).expect("it has all fields");
-        select(&command, case, true).map(|it| it.arguments.concat())
-    };
-    assert_eq!(selected("{class}#{case}", "A::b; c").as_deref(), Some("A#b; c"));
-    assert_eq!(selected("run -k {case}", "A::b").as_deref(), Some("run -k b"));
-    assert_eq!(selected("run -k {case}", "b; c"), None);
-}

@@ -5,6 +5,7 @@ use toml::de::{DeTable, DeValue};
 
 use super::{Reader, TASK_TIMEOUT};
 use crate::plan::cluster_file::accepted::Accepted;
+use crate::plan::cluster_file::case_placeholder::CasePlaceholder;
 use crate::plan::cluster_file::definition::{
     CASE, CHECK, Clients, Command, Driver, Environment, Faults, RUN, Role, SETUP, Task, TestOptions,
 };
@@ -118,13 +119,18 @@ impl Reader<'_> {
         }
     }
 
-    /// The launcher replaces `{case}` and `{class}`, so they are literal text here.
+    /// The launcher replaces each [`CasePlaceholder`], so they are literal text here.
     fn case_command(&self, value: &Item<'_>) -> Result<Command, Mistake> {
-        let text = self.string(value)?;
-        if !text.contains("{case}") {
-            return Err(self.expected(value, "a command with {case} in it"));
+        let (mut text, mut has_name) = (self.string(value)?.to_owned(), false);
+        for (written, placeholder) in CasePlaceholder::ALL {
+            has_name |= placeholder != CasePlaceholder::Class && text.contains(written);
+            text = text.replace(written, &format!("{{{written}}}"));
         }
-        let text = text.replace("{case}", "{{case}}").replace("{class}", "{{class}}");
+        if !has_name {
+            let expected = "a command with {case} in it, or {case.regex}, {case.go}, {case.pytest} \
+                or {case.junit}";
+            return Err(self.expected(value, expected));
+        }
         self.command(&Item::new(value.span(), DeValue::String(text.into())))
     }
 
