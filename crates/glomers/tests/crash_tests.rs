@@ -77,6 +77,33 @@ fn a_correct_node_passes() {
 }
 
 #[test]
+fn a_broken_or_late_recovery_does_not_turn_off_the_crash_tests() {
+    let Some(sandbox) = project() else { return };
+    for (traits, code) in [
+        ("never-syncs leaves-lock", 1),
+        ("never-syncs truncates", 1),
+        ("never-syncs resizes", 1),
+        ("never-syncs removes opens-read-only", 1),
+        ("removes", 1),
+        ("never-syncs reads-late", 0),
+    ] {
+        println!("{traits}");
+        describe(&sandbox, traits, "", CLIENT);
+        sweep(&sandbox, &format!("{LIGHT} --strategy crashes --seeds 0..2")).expect_code(code);
+    }
+}
+
+#[test]
+fn logs_and_process_ids_are_not_state() {
+    let Some(sandbox) = project() else { return };
+    for traits in ["never-syncs truncates", "never-syncs removes", "rotates", "checks-pid"] {
+        describe(&sandbox, &format!("only-logs {traits}"), "", CLIENT);
+        let ended = sweep(&sandbox, &format!("{LIGHT} --seeds 0..2"));
+        ended.expect_code(0).expect_said(&["no node reads its files after a restart"]);
+    }
+}
+
+#[test]
 fn a_node_may_exit_after_a_failed_write() {
     let Some(sandbox) = project() else { return };
     describe(&sandbox, "", "", CLIENT);

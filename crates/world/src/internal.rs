@@ -14,7 +14,9 @@ pub use crate::node_files::{LOSS_PREFIX, SanitizerReport};
 pub use crate::preparation::shim::behind_shim;
 pub use crate::records::Payload;
 pub use crate::secrets::Secrets;
-pub use crate::world::hardware::{recovered_files, surroundings, thaw};
+pub use crate::world::hardware::{
+    discarded_files, file_changes, recovered_files, surroundings, thaw,
+};
 pub use crate::world::machines::{connection, hold_connection, reset_connection};
 pub use crate::world::stalls::take_census;
 pub use crate::world::work::work;

@@ -58,18 +58,29 @@ static void *save_checkpoints(void *unused) {
     return unused;
 }
 
+// An interpreter reads many files before its program reads one.
+static void read_other_files(int count) {
+    for (int i = 0, zeros = open("/dev/zero", O_RDONLY); i < count; i++)
+        if (read(zeros, line, 1) < 0) exit(1);
+}
+
 static void recover(void) {
     long length = 0;
     const char *folder = getenv("FOLDER");
     if (folder && (mkdir(folder, 0755), chdir(folder)) != 0) exit(1);
-    // An interpreter reads many files before its program reads one.
-    for (int i = 0, zeros = open("/dev/zero", O_RDONLY); i < 100; i++)
-        if (read(zeros, line, 1) < 0) exit(1);
+    read_other_files(100);
     if (has("checks-pid")) {
         int file = open("pid", O_RDWR | O_CREAT, 0644);
         if (read(file, line, sizeof line) < 0 || dprintf(file, "%d\n", getpid()) < 0) exit(1);
     }
+    if (has("leaves-lock") && mkdir("lock", 0755) != 0) exit(1);
+    if (has("truncates")) close(creat("journal", 0644));
+    if (has("removes")) unlink("journal");
+    if (has("rotates")) rename("journal", "journal.old");
+    if (has("opens-read-only")) close(open("journal", O_RDONLY));
     journal = open("journal", O_RDWR | O_CREAT | O_APPEND, 0644);
+    if (has("resizes") && ftruncate(journal, 0) != 0) exit(1);
+    if (has("reads-late")) read_other_files(1000);
     if (!has("only-logs") && read(journal, set, sizeof set - 1) < 0) exit(1);
     if (!has("never-syncs") && fsync(journal) != 0) exit(1);
     if (has("recovers-in-place")) rewrite_in_place();

@@ -10,10 +10,32 @@ pub struct RecoveredFile {
     pub path: PathBuf,
     /// How long before the start it was last modified. Unknown for a mapped file.
     pub age: Option<Duration>,
+    /// Whether the program has written to this path since its start, and never synced the file.
+    pub has_unsynced_writes: bool,
 }
 
-/// A program whose reads are observed.
+/// One of a program's own files, which had data at its start, and which it has emptied, removed or
+/// replaced.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DiscardedFile {
+    /// Its path for the program: relative if it is in the program's directory.
+    pub path: PathBuf,
+    /// How long before the start it was last modified.
+    pub age: Duration,
+    /// Whether the program has tried to open this path read-only.
+    pub has_read_attempt: bool,
+    /// Whether the program has synced the file that is now at this path.
+    pub is_synced: bool,
+}
+
+/// A program whose use of its own files is observed.
 pub trait Recovering {
     /// The files that it has recovered so far, in no particular order.
     fn recovered_files(&self) -> Vec<RecoveredFile>;
+
+    /// The files that it has discarded so far. This looks at each of its files.
+    fn discarded_files(&self) -> Vec<DiscardedFile>;
+
+    /// How often it has created or changed a file.
+    fn file_changes(&self) -> u64;
 }

@@ -38,6 +38,9 @@ pub enum Search {
     Instructions,
 }
 
+/// A [`Search::Census`] ends once it has listed this many different calls.
+pub const CENSUS_CALLS: usize = 64;
+
 /// A program whose calls can be listed.
 pub trait Census {
     /// The new calls of a [`Search::Census`], each with the number of equal ones before it.

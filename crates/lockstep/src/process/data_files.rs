@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use super::Process;
-use crate::internal::data_files::{RecoveredFile, Recovering};
+use crate::internal::data_files::{DiscardedFile, RecoveredFile, Recovering};
 
 impl Recovering for Process {
     fn recovered_files(&self) -> Vec<RecoveredFile> {
@@ -12,6 +12,20 @@ impl Recovering for Process {
         return self.tree.recovered_files();
         #[cfg(not(supervisor))]
         Vec::new()
+    }
+
+    fn discarded_files(&self) -> Vec<DiscardedFile> {
+        #[cfg(supervisor)]
+        return self.tree.discarded_files();
+        #[cfg(not(supervisor))]
+        Vec::new()
+    }
+
+    fn file_changes(&self) -> u64 {
+        #[cfg(supervisor)]
+        return self.tree.machine.as_ref().map_or(0, |machine| machine.inodes.changes);
+        #[cfg(not(supervisor))]
+        0
     }
 }
 

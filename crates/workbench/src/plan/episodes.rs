@@ -84,6 +84,8 @@ pub(crate) struct Outcome {
     pub(crate) is_reached: Option<bool>,
     /// If it only observes: the events and their times, with whole lines of the log.
     pub(crate) events: Vec<(Duration, Point)>,
+    /// Whether its recovery was observed to the end, and no limit has cut `events` short.
+    pub(crate) has_all_events: bool,
 }
 
 impl Episodes {

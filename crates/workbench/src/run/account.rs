@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
-use glomers_world::internal::data_files::RecoveredFile;
+use glomers_world::internal::data_files::{DiscardedFile, RecoveredFile};
 use serde::{Deserialize, Serialize};
 
 use super::requests::Entry;
@@ -69,9 +69,15 @@ pub(crate) struct FileUse {
     pub(crate) has_synced: bool,
     /// Whether a process that was killed had read or mapped one.
     pub(crate) has_read: bool,
+    /// Whether a process that was killed had changed one while it served operations.
+    pub(crate) has_written: bool,
+    /// Whether the host has exited by itself and is still down, or has hung at its start.
+    pub(crate) has_failed: bool,
     /// Those that its current process has recovered, other than its configuration. `None` if the
     /// host is down.
     pub(crate) recovered: Option<Vec<RecoveredFile>>,
+    /// Those that its current process has discarded. Empty unless it `has_written`.
+    pub(crate) discarded: Vec<DiscardedFile>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

@@ -296,6 +296,7 @@ impl Cluster {
                 if server.state == State::Starting && matches!(preparation, Preparation::Ready) {
                     server.state = State::Up;
                 }
+                server.has_hung_at_start = preparation.is_timeout();
                 let responder = world.find(&self.responder(&id));
                 for host in responder.into_iter().chain([host]) {
                     self.startups.end(world, host);

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use glomers_lockstep::internal::data_files::{RecoveredFile, Recovering};
+use glomers_lockstep::internal::data_files::{DiscardedFile, RecoveredFile, Recovering};
 use glomers_lockstep::{Process, Program, SyncMode};
 
 use crate::host::{Engine, Host};
@@ -16,6 +16,16 @@ use crate::world::World;
 /// The files from which a running program in lock step has restored its state.
 pub fn recovered_files(world: &World, host: HostIndex) -> Vec<RecoveredFile> {
     world.hosts[host.slot()].lockstep().map(Process::recovered_files).unwrap_or_default()
+}
+
+/// The files of an earlier process whose data a running program in lock step has discarded.
+pub fn discarded_files(world: &World, host: HostIndex) -> Vec<DiscardedFile> {
+    world.hosts[host.slot()].lockstep().map(Process::discarded_files).unwrap_or_default()
+}
+
+/// How often a running program in lock step has created or changed one of its own files.
+pub fn file_changes(world: &World, host: HostIndex) -> u64 {
+    world.hosts[host.slot()].lockstep().map_or(0, Process::file_changes)
 }
 
 /// What the programs that are started in lock step from now on have in common.

@@ -12,7 +12,7 @@ use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::{Result, procfs, sys};
 use crate::linux::loader::filter::Condition;
 use crate::linux::models::disk::{Edit, WHOLE_FILE};
-use crate::linux::state::data_files::fails_write;
+use crate::linux::state::data_files::{fails_write, observe_write};
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::tree::Tree;
 use crate::outcome::Notice;
@@ -53,6 +53,7 @@ pub(super) fn write(
         let error = if has_space && tree.program.is_refined { Errno::EIO } else { Errno::ENOSPC };
         return Err(error.into());
     }
+    observe_write(tree, status);
     modify(tree, status, length);
     execute(tree, request, status, &write)
 }
@@ -110,6 +111,10 @@ pub(super) fn ftruncate(tree: &mut Tree, request: &mut Request) -> Outcome {
         return Ok(Action::Return(0));
     }
     resize(tree, request, Edit::Resize(request.argument(1)..WHOLE_FILE.end), 0)?;
+    if let Some(machine) = &mut tree.machine {
+        let status = procfs::file_status(request.tid(), request.int(0))?;
+        machine.inodes.truncate((status.st_dev, status.st_ino), request.argument(1));
+    }
     Ok(Action::Execute)
 }
 

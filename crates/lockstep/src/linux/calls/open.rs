@@ -113,7 +113,7 @@ pub(super) fn open(
         }
     }
     if let Some(found) = found.as_ref().filter(|_| is_own && access != libc::O_WRONLY) {
-        expect_read(tree, as_path(&found.real));
+        expect_read(tree, as_path(&found.real), !is_writing);
     }
     let mut finish = Finish { number: flags as u32 as u64, bytes: Vec::new() };
     if let (Some(machine), Some(found)) = (&mut tree.machine, found) {
@@ -200,7 +200,9 @@ pub(super) fn opened(tree: &mut Tree, request: &mut Request, finish: &Finish) ->
             let volume = parent.and_then(|it| inodes.get(it)).map_or(Volume::Disk, |it| it.volume);
             inodes.create(key, Some(volume), now_ns);
         } else if flags & libc::O_TRUNC != 0 {
-            tree.private_machine().inodes.modify(key, now_ns);
+            let inodes = &mut tree.private_machine().inodes;
+            inodes.modify(key, now_ns);
+            inodes.truncate(key, 0);
         }
     }
     request.as_executed()

@@ -207,7 +207,9 @@ pub(super) fn renamed(tree: &mut Tree, request: &mut Request, paths: &Finish) ->
 pub(super) fn truncated(tree: &mut Tree, request: &mut Request, paths: &Finish) -> Outcome {
     record_each(tree, request, &paths.bytes, |tree, path, now_ns| {
         if let Ok(file) = as_path(path).metadata() {
-            tree.private_machine().inodes.modify(key_of(&file), now_ns);
+            let inodes = &mut tree.private_machine().inodes;
+            inodes.modify(key_of(&file), now_ns);
+            inodes.truncate(key_of(&file), file.len());
         }
     })
 }

@@ -80,6 +80,9 @@ pub(super) fn scope_of(
     // Loggers sync the standard error stream, which may be a file.
     if descriptor > libc::STDERR_FILENO {
         tree.storage.has_synced = true;
+        if let Some(machine) = &mut tree.machine {
+            machine.inodes.sync(key);
+        }
         check_location(tree, request, descriptor, &status);
     }
     // Linux reports a lost write once to each open file. Only the caller gets the error here, so

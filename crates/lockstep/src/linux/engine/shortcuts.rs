@@ -48,7 +48,7 @@ pub(super) fn permit(tree: &mut Tree, id: Id) {
             .into_iter(),
         may_wake: !thread.spin.has_looped,
         may_read: may_use_files
-            && tree.storage.data_files.watched_reads == 0
+            && tree.storage.data_files.awaiting_read.is_empty()
             && !machine.is_some_and(|machine| machine.outside.awaits_read())
             && !tree.net.as_ref().is_some_and(Stack::has_readable_udp),
         may_read_input,

@@ -1,7 +1,7 @@
 //! A program's disk: how long syncs take, the faults that make them stall or fail, and what they
 //! make durable. No sync reaches a real disk.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -56,8 +56,11 @@ pub(crate) struct DataFiles {
     pub(crate) read: BTreeMap<FileKey, (PathBuf, Option<Duration>)>,
     /// The time of the program's first step, since 1970.
     pub(crate) started_ns: Option<u64>,
-    /// How many more reads must reach the supervisor, because a file was opened for reading.
-    pub(crate) watched_reads: u32,
+    /// The files that were opened for reading, and not read yet. While there is one, every read
+    /// must reach the supervisor.
+    pub(crate) awaiting_read: BTreeSet<FileKey>,
+    /// The real paths that had data at the start, and that the program has tried to open read-only.
+    pub(crate) read_attempts: BTreeSet<PathBuf>,
     /// The position of the write that will fail, from 1. 0 if none will.
     pub(crate) failing_write: u32,
     pub(crate) failed_writes: u64,

@@ -1,4 +1,4 @@
-//! The files in which a program keeps its data: which of them it reads, and writes that fail.
+//! The files in which a program keeps its data: which it reads or discards, and writes that fail.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -11,51 +11,70 @@ use nix::sys::stat::{FileStat, stat};
 
 use super::request::Request;
 use super::tree::Tree;
-use crate::internal::data_files::RecoveredFile;
+use crate::internal::data_files::{DiscardedFile, RecoveredFile};
 use crate::linux::kernel::procfs;
+use crate::linux::models::handle::FileKey;
 use crate::linux::models::machine::inodes::Volume;
 use crate::linux::models::machine::paths::as_path;
 use crate::linux::models::storage::DataFiles;
 
-/// How many reads take no shortcut after a file was opened. An open file is no proof of a read:
-/// many programs open their logs for reading and writing.
-const WATCHED_READS: u32 = 64;
+/// Makes sure that the first read from the file at this real path is observed, however late it
+/// comes. An open file is no proof of a read: many programs open their logs for reading and
+/// writing.
+pub(crate) fn expect_read(tree: &mut Tree, path: &Path, is_read_only: bool) {
+    if let Ok(status) = stat(path)
+        && is_unread(tree, &status)
+    {
+        tree.storage.data_files.awaiting_read.insert(key(&status));
+    }
+    if is_read_only && tree.machine.as_ref().is_some_and(|machine| machine.inodes.had_data_at(path))
+    {
+        tree.storage.data_files.read_attempts.insert(path.to_owned());
+    }
+}
 
-/// Makes sure that the first read from the file at this real path is observed.
-pub(crate) fn expect_read(tree: &mut Tree, path: &Path) {
-    if stat(path).is_ok_and(|status| is_unread(tree, &status)) {
-        tree.storage.data_files.watched_reads = WATCHED_READS;
+/// Stops waiting for a read from a file that the program has created, and now writes. It has
+/// nothing to recover from that file, and the wait slows all its reads.
+pub(crate) fn observe_write(tree: &mut Tree, status: &FileStat) {
+    if age_at_start(tree, status).is_none() {
+        tree.storage.data_files.awaiting_read.remove(&key(status));
     }
 }
 
 /// Records a read from the file with this status, whose descriptor is the call's first argument.
 pub(crate) fn observe_read(tree: &mut Tree, request: &Request, status: &FileStat) {
     if let Some(machine) = tree.machine.as_mut().filter(|_| status.st_size > 0) {
-        machine.outside.read_open_file((status.st_dev, status.st_ino));
+        machine.outside.read_open_file(key(status));
     }
-    let watched_reads = &mut tree.storage.data_files.watched_reads;
-    *watched_reads = watched_reads.saturating_sub(1);
+    tree.storage.data_files.awaiting_read.remove(&key(status));
     if is_unread(tree, status)
         && let Ok(path) = procfs::file_path(request.tid(), request.int(0))
     {
         let read = (OsStr::from_bytes(&path).into(), age_at_start(tree, status));
-        tree.storage.data_files.read.insert((status.st_dev, status.st_ino), read);
+        tree.storage.data_files.read.insert(key(status), read);
     }
 }
 
+fn key(status: &FileStat) -> FileKey {
+    (status.st_dev, status.st_ino)
+}
+
+/// Whether a read from this file would be the first attempt to get its data.
 fn is_unread(tree: &Tree, status: &FileStat) -> bool {
-    status.st_size > 0
+    let is_emptied =
+        tree.machine.as_ref().is_some_and(|machine| machine.inodes.is_emptied(key(status)));
+    (status.st_size > 0 || is_emptied)
         && is_on_disk(tree, status)
-        && !tree.storage.data_files.read.contains_key(&(status.st_dev, status.st_ino))
+        && !tree.storage.data_files.read.contains_key(&key(status))
 }
 
 fn age_at_start(tree: &Tree, status: &FileStat) -> Option<Duration> {
     let started_ns = tree.storage.data_files.started_ns?;
-    tree.machine.as_ref()?.inodes.age_at_start((status.st_dev, status.st_ino), started_ns)
+    tree.machine.as_ref()?.inodes.age_at_start(key(status), started_ns)
 }
 
-/// Counts such a write, and returns whether it fails. The program's log and its file of assertions
-/// don't count.
+/// Counts a write, and returns whether it fails. The program's log and its file of assertions don't
+/// count.
 pub(crate) fn fails_write(tree: &mut Tree, request: &Request, status: &FileStat) -> bool {
     let is_reported = || {
         let path = procfs::file_path(request.tid(), request.int(0)).unwrap_or_default();
@@ -73,7 +92,7 @@ pub(crate) fn fails_write(tree: &mut Tree, request: &Request, status: &FileStat)
 
 /// Whether it is a regular file of the program's own, in any of its folders.
 fn is_on_disk(tree: &Tree, status: &FileStat) -> bool {
-    let inode = tree.machine.as_ref().and_then(|it| it.inodes.get((status.st_dev, status.st_ino)));
+    let inode = tree.machine.as_ref().and_then(|it| it.inodes.get(key(status)));
     status.st_mode & libc::S_IFMT == libc::S_IFREG
         && inode.is_some_and(|inode| inode.volume != Volume::SharedMemory)
 }
@@ -98,7 +117,36 @@ impl Tree {
             stat(path).is_ok_and(|it| is_on_disk(self, &it) && age_at_start(self, &it).is_some())
         });
         let files = read.chain(mapped.map(|path| (path, None)));
-        files.map(|(path, age)| RecoveredFile { path: self.visible(path), age }).collect()
+        let describe = |(path, age): (PathBuf, _)| {
+            let has_unsynced_writes = self.has_written(&path) && !self.has_synced_file(&path);
+            RecoveredFile { path: self.visible(path), age, has_unsynced_writes }
+        };
+        files.map(describe).collect()
+    }
+
+    pub(crate) fn discarded_files(&self) -> Vec<DiscardedFile> {
+        let DataFiles { started_ns, read_attempts, .. } = &self.storage.data_files;
+        let (Some(machine), Some(started_ns)) = (&self.machine, *started_ns) else {
+            return Vec::new();
+        };
+        let describe = |(path, age): (&Path, _)| DiscardedFile {
+            path: self.visible(path.to_owned()),
+            age,
+            has_read_attempt: read_attempts.contains(path),
+            is_synced: self.has_synced_file(path),
+        };
+        machine.inodes.discarded(started_ns).into_iter().map(describe).collect()
+    }
+
+    fn has_written(&self, real: &Path) -> bool {
+        let (Some(machine), Ok(status)) = (&self.machine, stat(real)) else { return false };
+        let times = machine.inodes.get(key(&status)).zip(self.storage.data_files.started_ns);
+        times.is_some_and(|(inode, started_ns)| inode.modified >= i128::from(started_ns))
+    }
+
+    fn has_synced_file(&self, real: &Path) -> bool {
+        let (Some(machine), Ok(status)) = (&self.machine, stat(real)) else { return false };
+        machine.inodes.is_synced(key(&status))
     }
 
     fn mapped_files(&self) -> impl Iterator<Item = PathBuf> {

@@ -3,8 +3,9 @@
 use std::path::Path;
 
 use glomers_world::World;
-use glomers_world::internal::recovered_files;
+use glomers_world::internal::{discarded_files, file_changes, recovered_files};
 
+use super::host::State;
 use super::{Cluster, Hosting};
 use crate::plan::{KillStorage, Kind, Plan};
 use crate::run::account::FileUse;
@@ -38,10 +39,17 @@ impl Cluster {
         host.is_durable.unwrap_or_else(|| host.has_synced || self.has_synced(world, node))
     }
 
+    /// How often a running node has changed its files since its start.
+    pub(super) fn file_changes(&self, world: &World, node: usize) -> u64 {
+        self.running_host(world, node).map_or(0, |process| file_changes(world, process))
+    }
+
     /// Records what a process that is about to be killed has done with its threads and files.
     pub(super) fn remember_process(&mut self, world: &World, node: usize) {
         self.hosts[node].switches_before_kill = Some(self.switches_of(world, node));
         self.hosts[node].has_synced |= self.has_synced(world, node);
+        self.hosts[node].has_written |=
+            self.file_changes(world, node) > self.hosts[node].startup_file_changes;
         if let Some(process) = self.running_host(world, node).filter(|_| !self.hosts[node].has_read)
         {
             let files = world.files_read(process);
@@ -64,11 +72,24 @@ impl Cluster {
         if !matches!(self.hosting, Hosting::Lockstep(_)) || host.kind.is_driver() {
             return FileUse::default();
         }
-        let mut recovered = self.running_host(world, node).map(|it| recovered_files(world, it));
+        let process = self.running_host(world, node);
+        let mut recovered = process.map(|process| recovered_files(world, process));
         if let Some(files) = &mut recovered {
             files.retain(|file| !self.is_configuration(node, &file.path));
         }
-        let has_synced = host.has_synced || self.has_synced(world, node);
-        FileUse { has_synced, has_read: host.has_read, recovered }
+        let mut discarded = match process {
+            Some(process) if host.has_written => discarded_files(world, process),
+            _ => Vec::new(),
+        };
+        discarded.retain(|file| !self.is_configuration(node, &file.path));
+        let has_exited = process.is_none() && host.state != State::Killed;
+        FileUse {
+            has_synced: host.has_synced || self.has_synced(world, node),
+            has_read: host.has_read,
+            has_written: host.has_written,
+            has_failed: has_exited || host.has_hung_at_start,
+            recovered,
+            discarded,
+        }
     }
 }

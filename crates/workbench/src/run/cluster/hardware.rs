@@ -36,10 +36,11 @@ impl Cluster {
         }
     }
 
-    /// Leaves the switches of threads so far out of [`Self::thread_switches`].
+    /// Excludes the thread switches and the file changes so far from those of the operations.
     pub(crate) fn end_startup(&mut self, world: &World) {
         for node in 0..self.hosts.len() {
             self.hosts[node].startup_switches = self.switches_of(world, node);
+            self.hosts[node].startup_file_changes = self.file_changes(world, node);
         }
     }
 

@@ -84,6 +84,12 @@ pub(super) struct Host {
     pub(super) has_synced: bool,
     /// Whether an earlier process has read or mapped a file in its directory.
     pub(super) has_read: bool,
+    /// Whether an earlier process has changed its files more often than `startup_file_changes`.
+    pub(super) has_written: bool,
+    /// How often it had changed its files before the first operation.
+    pub(super) startup_file_changes: u64,
+    /// Whether its latest init or setup has timed out.
+    pub(super) has_hung_at_start: bool,
     /// Whether it is meant to survive a kill, if that does not depend on its syncs.
     pub(super) is_durable: Option<bool>,
     /// Its switches of threads before the first operation, and from then to its first kill.
@@ -116,6 +122,9 @@ impl Host {
             disk_state: DiskState::default(),
             has_synced: false,
             has_read: false,
+            has_written: false,
+            startup_file_changes: 0,
+            has_hung_at_start: false,
             is_durable: None,
             startup_switches: 0,
             switches_before_kill: None,

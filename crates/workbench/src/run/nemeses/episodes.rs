@@ -21,7 +21,7 @@ use glomers_world::internal::stalls::Search;
 use glomers_world::{HAS_SUPERVISOR, World};
 
 use self::steps::{Participants, Progress, Step, WRITES};
-use self::watcher::PointWatcher;
+use self::watcher::{PointWatcher, is_within_limits};
 use super::adversary::Order;
 use super::adversary::traffic::Traffic;
 use super::ambush::{LONGEST_STALL, MARGIN};
@@ -262,7 +262,9 @@ impl EpisodeRunner {
             Step::Sleep(length) => self.due = now + length,
             Step::Strike => {
                 let is_at_end = self.episode().point.is_none();
-                self.outcome().events = self.watcher.end();
+                let events = self.watcher.end();
+                self.outcome().has_all_events = is_within_limits(&events);
+                self.outcome().events = events;
                 self.outcome().is_reached.get_or_insert(is_at_end);
                 self.steps = self.participants.steps_from_strike(self.episode()).into();
             }

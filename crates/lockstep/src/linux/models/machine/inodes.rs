@@ -4,7 +4,7 @@
 //! Each call that changes a file updates its entry here. When the program ends, the modification
 //! times are stored in the real files, and the rest in a table, where its next start finds them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, Metadata};
 use std::io;
 use std::os::unix::fs::MetadataExt;
@@ -31,6 +31,12 @@ pub(crate) struct Inodes {
     files: BTreeMap<FileKey, Inode>,
     /// The files that existed when the program started, with their modification times then.
     inherited: BTreeMap<FileKey, i128>,
+    /// Those of them that had data on the disk, by their real paths then.
+    inherited_data: BTreeMap<PathBuf, (FileKey, i128)>,
+    /// The inherited files that the program has truncated to nothing.
+    emptied: BTreeSet<FileKey>,
+    /// The files that the program has synced.
+    synced: BTreeSet<FileKey>,
     count: u64,
     /// The directories of the program's own files, each with the volume of its new files.
     roots: Vec<(PathBuf, Volume)>,
@@ -102,6 +108,9 @@ impl Inodes {
         let mut inodes = Inodes {
             files,
             inherited,
+            inherited_data: BTreeMap::new(),
+            emptied: BTreeSet::new(),
+            synced: BTreeSet::new(),
             count,
             roots,
             table,
@@ -129,6 +138,10 @@ impl Inodes {
             } else {
                 inodes.add(key, volume, modified);
             }
+            let is_on_disk = matches!(volume, Volume::Disk | Volume::Real(_));
+            if is_on_disk && metadata.is_file() && metadata.len() > 0 {
+                inodes.inherited_data.insert(path, (key, modified));
+            }
         }
         inodes.roots.retain(|(_, volume)| *volume != Volume::OfRun);
         inodes.exchange(changes);
@@ -151,14 +164,52 @@ impl Inodes {
 
     /// How long before the program's start a file was last modified, if it existed then.
     pub(crate) fn age_at_start(&self, key: FileKey, started_ns: u64) -> Option<Duration> {
-        let age_ns = i128::from(started_ns) - self.inherited.get(&key)?;
-        Some(Duration::from_nanos(age_ns.try_into().unwrap_or(0)))
+        Some(age(*self.inherited.get(&key)?, started_ns))
+    }
+
+    /// Whether a file with data was at this real path when the program started.
+    pub(crate) fn had_data_at(&self, path: &Path) -> bool {
+        self.inherited_data.contains_key(path)
+    }
+
+    /// The real paths of the inherited files whose data is gone, with their ages at the program's
+    /// start. A file that was only renamed still has its data.
+    pub(crate) fn discarded(&self, started_ns: u64) -> Vec<(&Path, Duration)> {
+        if self.inherited_data.is_empty() {
+            return Vec::new();
+        }
+        let present = self.walk().into_iter().map(|(_, metadata, _)| key_of(&metadata));
+        let intact: BTreeSet<FileKey> = present
+            .filter(|key| self.inherited.contains_key(key) && !self.is_emptied(*key))
+            .collect();
+        let gone = self.inherited_data.iter().filter(|(_, (key, _))| !intact.contains(key));
+        gone.map(|(path, (_, modified))| (path.as_path(), age(*modified, started_ns))).collect()
+    }
+
+    /// Records that a file is truncated to a length.
+    pub(crate) fn truncate(&mut self, key: FileKey, length: u64) {
+        if length == 0 && self.inherited.contains_key(&key) {
+            self.emptied.insert(key);
+        }
+    }
+
+    pub(crate) fn is_emptied(&self, key: FileKey) -> bool {
+        self.emptied.contains(&key)
+    }
+
+    /// Records a sync of a file.
+    pub(crate) fn sync(&mut self, key: FileKey) {
+        self.synced.insert(key);
+    }
+
+    pub(crate) fn is_synced(&self, key: FileKey) -> bool {
+        self.synced.contains(&key)
     }
 
     /// Records a new file, which is the program's own if it has a volume. The kernel may have
     /// reused the key of a removed one.
     pub(crate) fn create(&mut self, key: FileKey, volume: Option<Volume>, now_ns: u64) {
-        self.inherited.remove(&key);
+        self.forget(key);
         if let Some(volume) = volume {
             self.add(key, volume, now_ns.into());
         } else {
@@ -174,7 +225,7 @@ impl Inodes {
         let inode =
             Inode { volume, number, accessed: modified, modified, changed, created: changed };
         self.files.insert(copy, inode);
-        self.inherited.remove(&copy);
+        self.forget(copy);
         self.changes += 1;
     }
 
@@ -228,6 +279,13 @@ impl Inodes {
         let _result = replace_file(&self.table, &table);
     }
 
+    /// Drops what is known about a removed file, whose key another file now has.
+    fn forget(&mut self, key: FileKey) {
+        self.inherited.remove(&key);
+        self.emptied.remove(&key);
+        self.synced.remove(&key);
+    }
+
     fn add(&mut self, key: FileKey, volume: Volume, time: i128) {
         self.unpublished.extend((volume == Volume::OfRun).then_some(key));
         let number = match volume {
@@ -254,6 +312,10 @@ impl Inodes {
         }
         found
     }
+}
+
+fn age(modified_ns: i128, now_ns: u64) -> Duration {
+    Duration::from_nanos((i128::from(now_ns) - modified_ns).try_into().unwrap_or(0))
 }
 
 /// A file's real device or 0, its number, and the times of its creation and its last change.

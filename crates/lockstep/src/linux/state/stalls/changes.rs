@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::internal::stalls::{Point, Search};
+use crate::internal::stalls::{CENSUS_CALLS, Point, Search};
 
-/// How many equal calls a census lists, and how many different ones.
+/// How many equal calls a census lists.
 const CENSUS_REPEATS: u32 = 3;
-const CENSUS_CALLS: usize = 64;
 
 #[derive(Debug, Default)]
 pub(crate) struct Changes {

@@ -4,12 +4,13 @@
 //! aimed kill.
 
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_node::Time;
 use glomers_protocol::NodeId;
-use glomers_world::internal::stalls::Search;
+use glomers_world::internal::stalls::{CENSUS_CALLS, Search};
 use glomers_world::internal::take_census;
 use glomers_world::{MessageEnd, World};
 
@@ -129,5 +130,29 @@ impl Watch {
             }
             _ => None,
         });
+    }
+}
+
+/// Whether the collected events have reached no limit, so that none can be missing.
+pub(super) fn is_within_limits(events: &[(Duration, Point)]) -> bool {
+    let calls = events.iter().filter_map(|(_, event)| match event {
+        Point::Call(name, _) => Some(name),
+        _ => None,
+    });
+    events.len() < MAX_EVENTS && BTreeSet::from_iter(calls).len() < CENSUS_CALLS
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_limit_of_a_collection_is_noticed() {
+        let call = |file| (Duration::ZERO, Point::Call(format!("write({file})"), 0));
+        let different = Vec::from_iter((0..CENSUS_CALLS).map(call));
+        for events in [different, vec![call(0); MAX_EVENTS]] {
+            assert!(!is_within_limits(&events));
+            assert!(is_within_limits(&events[1..]));
+        }
     }
 }

@@ -2,8 +2,12 @@
 //!
 //! A node keeps its state in a file if it writes that file while it serves operations, and reads it
 //! after a restart. A log is never read, and caches and process ids are written at the start.
+//!
+//! A broken recovery must not turn off its own test. So such a file is also state if the restarted
+//! node dies or hangs, or if it discards the data but tries to read the file or syncs it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -63,18 +67,17 @@ impl Subject {
 
     /// Adds a host that had served operations for `uptime` when it was killed.
     pub(super) fn add_restart(&mut self, role: &str, used: &FileUse, uptime: Duration) {
-        let recovered = used.recovered.iter().flatten();
-        let state = recovered.filter(|file| file.age.is_none_or(|age| age + START < uptime));
-        let path =
-            state.map(|file| &file.path).min_by_key(|path| (path.starts_with("/run"), *path));
+        let path = state_files(used, uptime).min_by_key(|path| (path.starts_with("/run"), *path));
         let path = path.map(|path| path.to_string_lossy().into_owned());
-        let is_durable = match &used.recovered {
-            // Writes through a mapping leave no time, so after a sync, any file counts.
-            Some(files) => path.is_some() || used.has_synced && !files.is_empty(),
+        let has_other_evidence = match &used.recovered {
+            // Writes through a mapping leave no time, so after a sync, an old file counts too. A
+            // process id does not, since each start writes it again.
+            Some(files) => used.has_synced && files.iter().any(|file| !file.has_unsynced_writes),
             // It has died at its restart, or was not asked for its state.
             None => used.has_synced || used.has_read,
         };
-        if is_durable {
+        let cannot_recover = used.has_written && used.has_failed;
+        if path.is_some() || cannot_recover || has_other_evidence {
             *self.durable_roles.entry(role.to_owned()).or_default() |= used.has_synced;
         }
         self.state_file = self.state_file.take().or(path);
@@ -82,41 +85,89 @@ impl Subject {
     }
 }
 
+/// The files that a host wrote during its `uptime`, and that it treated as state after its restart.
+fn state_files(used: &FileUse, uptime: Duration) -> impl Iterator<Item = &PathBuf> {
+    let is_recent = move |age: Duration| age + START < uptime;
+    let recovered =
+        used.recovered.iter().flatten().filter(move |file| file.age.is_none_or(is_recent));
+    let discarded = used
+        .discarded
+        .iter()
+        .filter(move |file| is_recent(file.age) && (file.has_read_attempt || file.is_synced));
+    recovered.map(|file| &file.path).chain(discarded.map(|file| &file.path))
+}
+
 #[cfg(test)]
 mod tests {
-    use glomers_world::internal::data_files::RecoveredFile;
+    use glomers_world::internal::data_files::{DiscardedFile, RecoveredFile};
 
     use super::*;
 
+    const UPTIME: Duration = Duration::from_secs(3);
+    const RECENT: Duration = Duration::from_secs(1);
+
+    /// Whether the role syncs its state. `None` if it is not durable.
+    fn durability(used: &FileUse) -> Option<bool> {
+        let mut subject = Subject::default();
+        subject.add_restart("db", used, UPTIME);
+        subject.durable_roles.get("db").copied()
+    }
+
     #[test]
     fn state_is_written_while_serving_and_read_after_a_restart() {
-        let file = |age_s: Option<u64>| {
-            Some(vec![RecoveredFile { path: "file".into(), age: age_s.map(Duration::from_secs) }])
-        };
-        for (case, has_synced, recovered, expected) in [
-            ("a journal", true, file(Some(1)), Some(true)),
-            ("a journal without syncs", false, file(Some(1)), Some(false)),
-            ("a mapped file", false, file(None), Some(false)),
-            ("a synced log", true, Some(Vec::new()), None),
-            ("a process id", false, file(Some(3)), None),
-            ("a file that is written through a mapping", true, file(Some(3)), Some(true)),
-            ("a node that can't restart", true, None, Some(true)),
-            ("the same without syncs", false, None, None),
+        let read = |age| RecoveredFile { path: "file".into(), age, has_unsynced_writes: false };
+        let written = |age| RecoveredFile { has_unsynced_writes: true, ..read(age) };
+        for (case, has_synced, files, expected) in [
+            ("a journal", true, vec![read(Some(RECENT))], Some(true)),
+            ("a journal without syncs", false, vec![written(Some(RECENT))], Some(false)),
+            ("a mapped file", false, vec![read(None)], Some(false)),
+            ("a synced log", true, Vec::new(), None),
+            ("a cache", false, vec![read(Some(UPTIME))], None),
+            ("a process id", false, vec![written(Some(UPTIME))], None),
+            ("a process id and a synced log", true, vec![written(Some(UPTIME))], None),
+            ("writes through a mapping", true, vec![read(Some(UPTIME))], Some(true)),
         ] {
-            let mut subject = Subject::default();
-            subject.add_restart(
-                "db",
-                &FileUse { has_synced, has_read: false, recovered },
-                Duration::from_secs(3),
-            );
-            assert_eq!(subject.durable_roles.get("db").copied(), expected, "{case}");
+            let used = FileUse { has_synced, recovered: Some(files), ..FileUse::default() };
+            assert_eq!(durability(&used), expected, "{case}");
         }
-        let mut subject = Subject::default();
-        subject.add_restart(
-            "db",
-            &FileUse { has_read: true, ..FileUse::default() },
-            Duration::ZERO,
-        );
-        assert_eq!(subject.durable_roles.get("db"), Some(&false), "a reader that can't restart");
+    }
+
+    #[test]
+    fn a_discarded_file_is_state_if_it_is_read_or_synced() {
+        let log = || DiscardedFile {
+            path: "file".into(),
+            age: RECENT,
+            has_read_attempt: false,
+            is_synced: false,
+        };
+        for (case, file, expected) in [
+            ("a log", log(), None),
+            ("a synced journal", DiscardedFile { is_synced: true, ..log() }, Some(true)),
+            ("a loaded journal", DiscardedFile { has_read_attempt: true, ..log() }, Some(true)),
+            ("a synced process id", DiscardedFile { age: UPTIME, is_synced: true, ..log() }, None),
+        ] {
+            let (recovered, discarded) = (Some(Vec::new()), vec![file]);
+            let used = FileUse { has_synced: true, recovered, discarded, ..FileUse::default() };
+            assert_eq!(durability(&used), expected, "{case}");
+        }
+    }
+
+    #[test]
+    fn a_host_that_cannot_restart_is_durable_if_it_has_used_files() {
+        let dead = || FileUse { has_failed: true, ..FileUse::default() };
+        for (case, used, expected) in [
+            ("syncs", FileUse { has_synced: true, ..dead() }, Some(true)),
+            ("reads", FileUse { has_read: true, ..dead() }, Some(false)),
+            ("writes", FileUse { has_written: true, ..dead() }, Some(false)),
+            (
+                "a hang",
+                FileUse { has_written: true, recovered: Some(vec![]), ..dead() },
+                Some(false),
+            ),
+            ("no files", dead(), None),
+            ("a log, and no exit", FileUse { has_written: true, ..FileUse::default() }, None),
+        ] {
+            assert_eq!(durability(&used), expected, "{case}");
+        }
     }
 }
