@@ -193,3 +193,11 @@ fn a_kept_fault_finds_its_request_again_and_misses_its_case() {
     kept("retries-resets").expect_code(1).expect_said(&["donation"]);
     kept("").expect_code(2).expect_said(&["deposit is gone"]);
 }
+
+#[test]
+fn a_missing_plan_is_a_failure_only_if_the_test_usually_prints_one() {
+    let Some(sandbox) = bank("unplanned", "balance deposit", API) else { return };
+    sweep(&sandbox, 1, "").expect_code(0);
+    build(&sandbox, "quits retries-resets");
+    sweep(&sandbox, 1, "").expect_code(1).expect_said(&["before it printed its TAP plan"]);
+}

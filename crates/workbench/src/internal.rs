@@ -5,7 +5,9 @@ pub use crate::plan::cluster_file::accepted::Accepted;
 pub use crate::plan::cluster_file::case_placeholder::CasePlaceholder;
 pub use crate::plan::cluster_file::definition::CASE;
 pub use crate::plan::service::{Survey, TestRule};
-pub use crate::plan::suite::{CaseReport, CaseStatus, Message, SuiteEnd, SuiteReport};
+pub use crate::plan::suite::{
+    CaseReport, CaseStatus, GROUP_SEPARATOR, Message, SuiteEnd, SuiteReport,
+};
 pub use crate::regressions::kept_fault::KeptFault;
 pub use crate::run::account::{Account, CommandTally};
 pub use crate::run::nemeses::script::length::fit_time_limit;

@@ -61,8 +61,8 @@ test("a link of an earlier version runs with that version's behavior", () => {
   const old = `program=${Buffer.from(deflateSync(strToU8(JSON.stringify(draft)))).toString("base64url")}`;
   assert.equal(decodeForReplay(old)?.commands, "test --revision 0 3c --seed 1\nwhy");
   assert.deepEqual(decodeForReplay(encode(draft) ?? ""), draft);
-  const plan = readFileSync(new URL("../../../crates/workbench/src/plan.rs", import.meta.url), "utf8");
-  assert.equal(REVISION, Number(plan.match(/const REVISION: u32 = (\d+)/)?.[1]));
+  const plan = readFileSync(new URL("../../../crates/workbench/src/plan/revision.rs", import.meta.url), "utf8");
+  assert.equal(REVISION, Number(plan.match(/const LATEST: u32 = (\d+)/)?.[1]));
 });
 
 test("an error is marked at a line of the program", () => {

@@ -113,7 +113,8 @@ int main(int count, char **arguments) {
     for (int i = 1; i < count; i++, *failure = 0) {
         char *name = arguments[i];
         (*name == 'd' ? deposit : *name == 'b' ? balance : *name == 'l' ? letter : session)();
+        if (*failure && has("quits")) return 0;
         dprintf(1, "%sok %d - %s\n# %s\n", *failure ? "not " : "", i, name, failure);
     }
-    printf("1..%d\n", count - 1);
+    if (!has("unplanned")) printf("1..%d\n", count - 1);
 }

@@ -165,6 +165,7 @@ pub(crate) enum Flaw {
     Diverged,
     Missed,
     Disturbed,
+    NoRestart,
 }
 
 impl Flaw {
@@ -175,6 +176,10 @@ impl Flaw {
                  `glomers test --check-determinism` shows where."
             }
             Self::Missed => "An experiment does not count, because its change did not take effect.",
+            Self::NoRestart => {
+                "A restart would show whether a server is stuck, but one is `volatile`, or its \
+                 `faults` allow no kill."
+            }
             Self::Disturbed => {
                 "An experiment does not count, because it disturbed the case that it observed."
             }

@@ -98,6 +98,8 @@ pub enum TestRule {
     Lenient,
     /// The test is known not to retry a lost request.
     Fragile,
+    /// The test is known to print TAP without a plan.
+    Unplanned,
     /// The fault may outlast the test's retries and deadlines.
     Outage,
     /// In revision 5: the test is known to fail while this outage lasts.
@@ -144,7 +146,10 @@ impl TestRule {
 
     /// Whether it describes one version of the test, so that it is outdated after an edit.
     pub(crate) fn is_learned(&self) -> bool {
-        matches!(self, Self::Fragile | Self::Expects(_) | Self::Honest(_) | Self::Ruled(_))
+        matches!(
+            self,
+            Self::Fragile | Self::Unplanned | Self::Expects(_) | Self::Honest(_) | Self::Ruled(_)
+        )
     }
 
     /// Its key in the completions of a history, if they have it.

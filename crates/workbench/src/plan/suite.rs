@@ -5,6 +5,9 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
+/// Follows the name of each group that a case is in, in TAP.
+pub const GROUP_SEPARATOR: &str = " › ";
+
 /// The results of one execution.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -25,6 +28,8 @@ pub enum SuiteEnd {
     /// The runner exited, and no result is known to be missing.
     #[default]
     Complete,
+    /// The runner exited after TAP without a plan. Either it stopped early, or it never prints one.
+    Unplanned,
     /// The runner exited before the end of its plan, or its results can't all be read.
     Truncated,
     /// A signal killed the runner.
@@ -57,7 +62,7 @@ pub enum CaseStatus {
     Passed,
     /// It failed, and so did the case.
     Failed,
-    /// It failed, and the runner ran the case again.
+    /// It failed, but the result of the case is that of another attempt.
     Retried,
     /// It started, but has no result. Its last message says so.
     Unfinished,
@@ -77,4 +82,9 @@ pub struct Message {
     /// When the runner printed it, if that was before the end of the case.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub at_us: Option<u64>,
+}
+
+/// The names by which a file may refer to a case: with its groups, and without them.
+pub(crate) fn aliases(case: &str) -> impl Iterator<Item = &str> {
+    [case].into_iter().chain(case.rsplit_once(GROUP_SEPARATOR).map(|(_, name)| name))
 }

@@ -11,6 +11,7 @@ use glomers_protocol::NodeId;
 
 use crate::executor::{ExecuteError, Executor};
 use crate::plan::service::{PointKind, TestRule};
+use crate::plan::suite::aliases;
 use crate::plan::{Plan, PlannedHost};
 use crate::run::CheckedPlan;
 use crate::run::account::Account;
@@ -43,7 +44,7 @@ pub(super) struct Targets {
     pub(super) plans: Vec<Plan>,
     /// How many events there are, including those without a plan.
     pub(super) events: usize,
-    /// The kept case, if the suite has no case of that name anymore. The plans then cover all cases.
+    /// The kept case, if the suite no longer has it. The plans then cover all cases.
     pub(super) missing_case: Option<String>,
 }
 
@@ -72,7 +73,8 @@ impl KeptFault {
         executor: &Executor<'_>,
     ) -> Result<Targets, ExecuteError> {
         let mut plan = profile.applied_to(self.plan.clone());
-        let missing_case = self.case().filter(|case| !profile.cases.contains(case)).cloned();
+        let names = || profile.cases.iter().flat_map(|case| aliases(case));
+        let missing_case = self.case().filter(|case| !names().any(|name| name == *case)).cloned();
         if missing_case.is_some() {
             plan.test_rules.retain(|rule| rule.case().is_none());
         }

@@ -29,9 +29,10 @@ use self::record::Execution;
 pub(crate) use self::record::{CaseFailure, CaseRun, TestRecord};
 use self::restraint::Restraint;
 use self::traffic::ExecutionTraffic;
+pub(crate) use self::traffic::TEARDOWN;
 use crate::plan::cluster_file::definition::TestOptions;
 use crate::plan::service::TestRule;
-use crate::plan::suite::SuiteReport;
+use crate::plan::suite::{SuiteEnd, SuiteReport};
 use crate::plan::{Kind, Plan};
 use crate::workloads::test_program::CLOSED_PORT;
 use crate::workloads::test_program::completion::failures_entry;
@@ -51,6 +52,10 @@ pub(super) struct TestHost {
     started: usize,
     /// The time of the first fault or overlap.
     disturbed_at: Option<Time>,
+    /// The time of the first fault.
+    faulted_at: Option<Time>,
+    /// When the last execution ended.
+    ended_at: Time,
     /// When the last fault ended. `None` while one is active.
     healed_at: Option<Time>,
     record: TestRecord,
@@ -73,6 +78,8 @@ impl TestHost {
             open: BTreeMap::new(),
             started: 0,
             disturbed_at: None,
+            faulted_at: None,
+            ended_at: Time::ZERO,
             healed_at: None,
             record: TestRecord::default(),
         };
@@ -108,6 +115,7 @@ impl TestHost {
         let now = world.now();
         if !entry.is_client() {
             self.contact.borrow_mut().observe_fault(now);
+            self.faulted_at.get_or_insert(now);
             self.healed_at = is_calm.then_some(now);
         } else if entry.is_invoke() {
             let (start, is_final) = (now.since(self.origin), entry.get("final?").is_some());
@@ -123,6 +131,7 @@ impl TestHost {
                     .extend(refusal.map(|(_, port)| (CLOSED_PORT.into(), u64::from(port).into())));
             }
             self.add_cases(entry, execution, now);
+            self.ended_at = now;
             if self.open.is_empty() {
                 self.contact.borrow_mut().clear();
                 self.restraint.reconnect(world);
@@ -150,6 +159,8 @@ impl TestHost {
             origin: self.origin,
             start: self.origin + execution.start,
             disturbed_at: self.disturbed_at,
+            faulted_at: self.faulted_at,
+            is_concurrent: !self.open.is_empty() || self.origin + execution.start < self.ended_at,
             calm_since: self.healed_at.map(|at| at.max(restraint.released_at())),
         };
         let ended = EndedExecution { execution, completion, report, traffic, restraint, now };
@@ -162,6 +173,7 @@ impl TestHost {
         }
         completion.extra.extend((!results.is_empty()).then(|| failures_entry(&results)));
         self.record.cases.extend(cases);
+        self.record.is_unplanned |= report.end == SuiteEnd::Unplanned;
     }
 }
 

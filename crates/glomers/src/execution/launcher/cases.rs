@@ -12,6 +12,7 @@ mod selection;
 mod tap;
 mod text;
 
+use glomers_workbench::internal::GROUP_SEPARATOR;
 use glomers_workbench::run::servers::ServerCommand;
 use glomers_world::internal::Secrets;
 
@@ -23,8 +24,6 @@ use self::tap::Tap;
 
 /// Separates a case's class from its name, in JUnit XML.
 const CLASS_SEPARATOR: &str = "::";
-/// Follows the name of each group that a case is in, in TAP.
-const GROUP_SEPARATOR: &str = " › ";
 
 /// Reads the results of one execution.
 pub(super) struct Reader {

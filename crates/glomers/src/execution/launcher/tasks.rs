@@ -168,6 +168,7 @@ impl Execution {
                 None => SuiteEnd::TimedOut,
                 Some(status) if status.signal().is_some() => SuiteEnd::Killed,
                 Some(_) if reports.truncation.is_some() => SuiteEnd::Truncated,
+                Some(_) if reports.lacks_plan => SuiteEnd::Unplanned,
                 Some(_) => SuiteEnd::Complete,
             };
             suite = Some(SuiteReport { cases: reports.cases, elapsed_us, end });

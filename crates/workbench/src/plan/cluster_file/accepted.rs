@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::plan::cases::{CaseResult, CaseVerdict};
 use crate::plan::document::Mistake;
+use crate::plan::suite::aliases;
 use crate::similarity::signature;
 
 /// One accepted failure. In its texts, `…` stands for any text. It displays as a table of the file.
@@ -57,7 +58,7 @@ impl Accepted {
         verdict: CaseVerdict,
     ) -> bool {
         (verdict == CaseVerdict::Review || verdict == CaseVerdict::Wrong && self.even_if_wrong)
-            && self.cases.iter().any(|pattern| matches(pattern, case))
+            && self.cases.iter().any(|pattern| aliases(case).any(|name| matches(pattern, name)))
             && (matches(&self.message, message) || matches(&self.message, &signature(message)))
     }
 }
@@ -93,6 +94,7 @@ mod tests {
             ("pay", "order-2: 503 != 200", CaseVerdict::Review, true),
             ("pay", "order-2: 503 != 200", CaseVerdict::Wrong, false),
             ("pay", "order-1: 400 != 200", CaseVerdict::Review, false),
+            ("shop › pay", "order-1: 503 != 200", CaseVerdict::Review, true),
             ("pay twice", "order-1: 503 != 200", CaseVerdict::Review, false),
         ] {
             let result = CaseResult {

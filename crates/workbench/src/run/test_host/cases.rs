@@ -57,7 +57,8 @@ impl EndedExecution<'_> {
         let has = |status| cases.iter().any(|case| case.status == status);
         let is_timeout = self.completion.kind == OperationKind::Info;
         let mut start = self.traffic.start;
-        if has(CaseStatus::Unfinished) || self.completion.is_ok() && !cases.is_empty() {
+        let has_passed = self.completion.is_ok() && !self.has_lost_plan();
+        if has(CaseStatus::Unfinished) || has_passed && !cases.is_empty() {
             return None;
         } else if has(CaseStatus::Failed) {
             let last = cases.iter().max_by_key(|case| case.span_us.end)?;
@@ -66,12 +67,21 @@ impl EndedExecution<'_> {
             let has_bailed = last.status == CaseStatus::Failed
                 && self.now < start + MIN_WAIT
                 && self.traffic.contact.answers.last() <= Some(&start);
-            if *end == SuiteEnd::Complete || *end == SuiteEnd::Truncated && has_bailed {
+            let is_accounted_for = match end {
+                SuiteEnd::Complete => true,
+                SuiteEnd::Unplanned => has_bailed || !self.has_lost_plan(),
+                SuiteEnd::Truncated => has_bailed,
+                SuiteEnd::Killed | SuiteEnd::TimedOut => false,
+            };
+            if is_accounted_for {
                 return None;
             }
         }
-        let CaseResult { case: name, message: text, .. } = whole(self.completion);
-        let status = match self.completion.is_ok() {
+        let CaseResult { case: name, message: mut text, .. } = whole(self.completion);
+        if self.completion.is_ok() && !has_passed {
+            text += "exited with status 0 before it printed its TAP plan";
+        }
+        let status = match has_passed {
             true => CaseStatus::Passed,
             false if is_timeout => CaseStatus::Unfinished,
             false => CaseStatus::Failed,
@@ -81,11 +91,21 @@ impl EndedExecution<'_> {
         Some(self.case(&report, start..self.now, false))
     }
 
+    /// Whether the plan that a sweep has seen the test print is missing.
+    fn has_lost_plan(&self) -> bool {
+        let has = |rule| self.traffic.rules.contains(&rule);
+        self.report.end == SuiteEnd::Unplanned
+            && has(TestRule::Lenient)
+            && !has(TestRule::Unplanned)
+    }
+
     fn case(&self, report: &CaseReport, period: Range<Time>, is_shared: bool) -> CaseRun {
         let (origin, messages) = (self.traffic.origin, self.failure_messages(report, period.end));
         let failures = messages.iter().enumerate().map(|(index, message)| {
             let is_last = index + 1 == messages.len();
             let at = message.at_us.map_or(period.end, |us| self.time(us));
+            // The messages of a subtest include those of its parent.
+            let start = if at < period.start { self.traffic.start } else { period.start };
             let is_unfinished = is_last && report.status == CaseStatus::Unfinished;
             CaseFailure {
                 id: FailureId { operation: self.completion.index, position: 0 },
@@ -96,9 +116,11 @@ impl EndedExecution<'_> {
                 },
                 text: message.text.clone(),
                 at: at.since(origin),
-                traffic: self.traffic.of_case(&report.name, period.start..at, !is_unfinished),
-                is_located: !is_shared && (is_last || message.at_us.is_some()),
+                traffic: self.traffic.of_case(&report.name, start..at, !is_unfinished),
+                is_located: !(is_shared || self.traffic.is_concurrent)
+                    && (is_last || message.at_us.is_some()),
                 is_disturbed: self.is_disturbed(at),
+                follows_fault: self.traffic.faulted_at.is_some_and(|fault| fault <= at),
                 is_retried: is_retried(self.completion)
                     || self.execution.is_final && report.status == CaseStatus::Retried,
                 is_unfinished,

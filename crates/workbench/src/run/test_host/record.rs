@@ -20,6 +20,8 @@ pub(crate) struct TestRecord {
     /// When an experiment made it lose a request.
     pub(crate) losses: Vec<Duration>,
     pub(crate) digest: TrafficDigest,
+    /// Whether an execution has printed TAP without a plan.
+    pub(crate) is_unplanned: bool,
 }
 
 /// One attempt of a case, or an execution as a whole.
@@ -64,6 +66,8 @@ pub(crate) struct CaseFailure {
     pub(crate) is_located: bool,
     /// Whether a fault or another execution may have preceded it.
     pub(crate) is_disturbed: bool,
+    /// Whether a fault may have. Without one, no request has an excuse to fail.
+    pub(crate) follows_fault: bool,
     /// Whether its case gets another try after the recovery.
     pub(crate) is_retried: bool,
     /// Whether its case never ended.

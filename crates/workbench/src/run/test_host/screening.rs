@@ -48,7 +48,8 @@ impl CaseFailure {
 
     /// Whether it has followed a failed request, and no later answer.
     pub(crate) fn ends_at_failed_request(&self) -> bool {
-        self.traffic.requests == Requests::LastFailed
+        self.follows_fault
+            && self.traffic.requests == Requests::LastFailed
             && (self.is_located || !self.traffic.has_late_answer)
             && !(self.traffic.is_refused || self.hangs)
     }
@@ -57,7 +58,8 @@ impl CaseFailure {
     /// its deadline has the same message whether or not it gets answers.
     pub(crate) fn may_be_honest(&self) -> bool {
         let traffic = &self.traffic;
-        traffic.requests != Requests::Answered
+        self.follows_fault
+            && traffic.requests != Requests::Answered
             && !(self.is_located && traffic.has_gone_on || traffic.is_refused || self.hangs)
             && !self.text.is_empty()
     }

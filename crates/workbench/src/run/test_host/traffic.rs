@@ -7,6 +7,7 @@ use std::time::Duration;
 use glomers_node::Time;
 
 use super::contact::{Contact, FailedRequest};
+use crate::plan::cases::CaseResult;
 use crate::plan::service::{TestRule, stable_hash};
 use crate::run::requests::MIN_WAIT;
 use crate::workloads::test_program::completion::Requests;
@@ -14,7 +15,7 @@ use crate::workloads::test_program::completion::Requests;
 /// A pool's dead connections fail some requests after a fault, but not for this long.
 pub(super) const PERSISTENT: Duration = Duration::from_secs(5);
 /// A case cleans up within this time.
-const TEARDOWN: Duration = Duration::from_secs(1);
+pub(crate) const TEARDOWN: Duration = Duration::from_secs(1);
 
 /// Times count from the first operation.
 #[derive(Debug, Clone, PartialEq)]
@@ -56,6 +57,10 @@ pub(super) struct ExecutionTraffic<'a> {
     pub(super) start: Time,
     /// The time of the first fault or overlap.
     pub(super) disturbed_at: Option<Time>,
+    /// The time of the first fault.
+    pub(super) faulted_at: Option<Time>,
+    /// Whether another execution has run beside it, whose requests look like its own.
+    pub(super) is_concurrent: bool,
     /// Since when no fault has been active, and the test has not been held.
     pub(super) calm_since: Option<Time>,
 }
@@ -77,13 +82,16 @@ impl ExecutionTraffic<'_> {
         let last_answer = answers.last().copied();
         let is_unanswered = has_failed && last_answer <= Some(start);
 
-        let hash = |request: &FailedRequest| stable_hash(&format!("{name} {}", request.kind));
+        let hash =
+            |case: &str, request: &FailedRequest| stable_hash(&format!("{case} {}", request.kind));
         let since = if is_unanswered { self.start } else { start };
         let mut failed: Vec<FailedRequest> = contact.failures(since, end).collect();
-        let errors = failed.iter().map(hash).collect();
+        // If the suite ends during a case, the errors of that case become those of the whole test.
+        let errors =
+            failed.iter().flat_map(|it| [hash(name, it), hash(CaseResult::WHOLE, it)]).collect();
         failed.retain(|request| {
             self.disturbed_at.is_none_or(|at| at <= request.at)
-                && !self.rules.contains(&TestRule::Expects(hash(request)))
+                && !self.rules.contains(&TestRule::Expects(hash(name, request)))
         });
         failed.sort_by_key(|request| request.at);
         let failed_at = failed.last().map(|request| request.at);

@@ -18,7 +18,7 @@ use crate::run::account::Account;
 use crate::run::nemeses::{Fault, KILL};
 use crate::run::replay::Replay;
 use crate::run::requests::MIN_WAIT;
-use crate::run::test_host::{CaseFailure, CaseRun};
+use crate::run::test_host::{CaseFailure, CaseRun, TEARDOWN};
 use crate::similarity::{pattern, signature};
 use crate::verdict::Conclusion;
 use crate::workloads::test_program::completion::Requests;
@@ -85,7 +85,7 @@ struct Experiments<'a> {
     execute: Execute<'a>,
     /// The experiments so far, which the failures of a run often share.
     known: &'a mut Vec<(Plan, Rc<Account>)>,
-    /// That of the first invalid experiment.
+    /// That of the last invalid experiment.
     flaw: Option<Flaw>,
 }
 
@@ -149,10 +149,10 @@ impl ControlRuns for Experiments<'_> {
         // A hold takes effect in any run that is equal until then, since it precedes the failure.
         let change = match experiment {
             Experiment::WithoutFaults => Some(failed.with_faults(0)),
-            Experiment::Held => failed.held(self.recovery, false),
             Experiment::HeldAndCutOff => failed.held(self.recovery, true),
             Experiment::OnlyHeld => failed.only_held(self.recovery),
             Experiment::OnlyDelayed => failed.only_held(MIN_WAIT),
+            Experiment::Held => return self.held(),
             Experiment::NeverArrived => return self.never_arrived(),
             Experiment::CutOff => return self.cut_off(),
             Experiment::Restarted => return self.restarted(),
@@ -195,12 +195,12 @@ impl Experiments<'_> {
         let last_fault = faults.last().map_or(Duration::ZERO, |fault| fault.period().start);
         let since = last_fault.max(case.period.start);
         let streaks = failure.traffic.streaks.clone();
-        let mut is_same =
-            |at| Ok::<_, Abort>(self.observe(self.failed.cut_off(at))? == Reaction::Same);
         for streak in streaks.iter().filter(|it| it.end >= last_fault).take(MAX_STREAKS) {
-            if is_same(streak.end)? {
+            if self.fails_without_answers(streak.end)? {
                 let needs_earlier_answer = match streak.last_answer.filter(|at| *at > since) {
-                    Some(answer) => is_same(answer)? && !is_same(since)?,
+                    Some(answer) => {
+                        self.fails_without_answers(answer)? && !self.fails_without_answers(since)?
+                    }
                     None => false,
                 };
                 return Ok(if needs_earlier_answer { Reaction::Different } else { Reaction::Same });
@@ -209,12 +209,36 @@ impl Experiments<'_> {
         Ok(Reaction::Different)
     }
 
+    /// Whether the failure stays the same if the test is cut off at this time. If a case polls until
+    /// its deadline, the cut itself may cause that.
+    fn fails_without_answers(&mut self, since: Duration) -> Result<bool, Abort> {
+        let account = self.run(self.failed.cut_off(since))?;
+        let case = self.counterpart(&account);
+        let may_have_polled = self.failed.failure.traffic.has_gone_on
+            && case.is_some_and(|case| case.traffic.failed_at() > Some(since + TEARDOWN));
+        Ok(self.compare(case) == Reaction::Same && !may_have_polled)
+    }
+
     /// Whether the case passes despite its failed request, if that request never arrives.
     fn survives_failed_request(&mut self) -> Result<bool, Abort> {
         let Some(change) = self.failed.never_arrived() else { return Ok(false) };
         let (account, own) = (self.run(change)?, &self.failed.case.traffic.errors);
         let case = self.counterpart(&account);
         Ok(case.is_some_and(|case| !case.has_failed() && case.traffic.errors == *own))
+    }
+
+    /// A server may close the connections of a held test, and so end the case before its assertion.
+    fn held(&mut self) -> Result<Reaction, Abort> {
+        let Some(change) = self.failed.held(self.recovery, false) else {
+            return Ok(Reaction::Impossible);
+        };
+        let (start, account) = (change.at, self.run(change)?);
+        let case = self.counterpart(&account);
+        let is_disturbed = case.is_some_and(|case| case.traffic.failed_at() > Some(start));
+        Ok(match self.compare(case) {
+            Reaction::Gone | Reaction::Different if is_disturbed => self.reject(Flaw::Disturbed),
+            reaction => reaction,
+        })
     }
 
     fn never_arrived(&mut self) -> Result<Reaction, Abort> {
@@ -248,14 +272,14 @@ impl Experiments<'_> {
 
     /// A failure after the restart says nothing about a server that was not restarted.
     fn restarted(&mut self) -> Result<Reaction, Abort> {
-        let Some(change) = self.failed.restarted() else { return Ok(self.reject(Flaw::Missed)) };
+        let Some(change) = self.failed.restarted() else { return Ok(self.reject(Flaw::NoRestart)) };
         let reaction = self.observe(change)?;
         let hosts = self.failed.replay.hosts();
         let mut servers = hosts.iter().filter(|host| !host.kind.is_driver());
         let is_complete = servers.all(|host| host.accepts(KILL) && !host.is_volatile);
         Ok(match reaction == Reaction::Passes || is_complete {
             true => reaction,
-            false => self.reject(Flaw::Missed),
+            false => self.reject(Flaw::NoRestart),
         })
     }
 
@@ -306,7 +330,7 @@ impl Experiments<'_> {
     }
 
     fn reject(&mut self, flaw: Flaw) -> Reaction {
-        self.flaw.get_or_insert(flaw);
+        self.flaw = Some(flaw);
         Reaction::Invalid
     }
 
@@ -340,14 +364,13 @@ impl Experiments<'_> {
     }
 }
 
-/// A case in one execution of another run. That run may need fewer attempts. A whole execution is
-/// a case only if it fails by itself, so its worst case takes its place.
+/// A case in one execution of another run, which may need fewer attempts. A hook or a whole
+/// execution is a case only if it fails, so the worst case of the execution may take its place.
 fn find<'a>(account: &'a Account, execution: usize, own: &CaseRun) -> Option<&'a CaseRun> {
     let mut cases = account.test.cases.iter().filter(|case| case.execution.index == execution);
-    match own.is_named() {
-        true => cases.rfind(|case| case.name == own.name && case.occurrence <= own.occurrence),
-        false => cases.max_by_key(|case| case.has_failed()),
-    }
+    let worst = cases.clone().max_by_key(|case| case.has_failed());
+    let same = cases.rfind(|case| case.name == own.name && case.occurrence <= own.occurrence);
+    same.or(worst.filter(|worst| !own.is_named() || !worst.has_failed()))
 }
 
 /// `Same`, `Similar` or `Different`.

@@ -100,6 +100,7 @@ pub(super) trait ControlRuns {
 pub(super) fn decide<R: ControlRuns>(runs: &mut R) -> Result<Reason, R::Error> {
     let case = runs.situation();
     let reason = match case.cause {
+        Cause::Overlap if case.has_failed_request => return Ok(Reason::Unconfirmed),
         Cause::Overlap => return Ok(Reason::Race),
         _ if case.is_final => after_recovery(case, runs)?,
         _ => under_faults(case, runs)?,

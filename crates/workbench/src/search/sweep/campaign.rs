@@ -157,8 +157,8 @@ impl Campaign {
         executor.for_each(seeds, run, see)
     }
 
-    /// Judges one seed, and also returns the run that has its verdict. For each plan that this takes,
-    /// `execute` makes a job, passes it to its second argument, and adds a record of its own.
+    /// Judges one seed, and also returns the run that has its verdict. For each plan that this
+    /// takes, `execute` makes a job, passes it to its second argument, and adds its own record.
     ///
     /// # Errors
     /// As [`Executor::run`].

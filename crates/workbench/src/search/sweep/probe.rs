@@ -101,11 +101,13 @@ fn watch_workload(
         // The load of the probe may have more clients than the options allow.
         subject.failed_runs.extend(failed.filter(|_| run.plan.concurrency <= plan.concurrency));
         // A node may read its files only when it serves again.
-        let is_recovering = subject.has_syncs
+        let is_recovering = (subject.has_syncs
+            || account.file_uses.iter().any(|it| it.has_written))
             && subject.durable_roles.is_empty()
             && successes(&run).all(|at| at <= uptime);
         let has_served = successes(&run).filter(|at| *at <= uptime).count() >= MIN_SUCCESSES;
-        if has_served && !is_recovering || is_broken(&run) {
+        subject.is_uncertain = !has_served || is_recovering;
+        if !subject.is_uncertain || is_broken(&run) {
             break;
         }
     }

@@ -92,10 +92,13 @@ impl Seed {
         job: Job<'_>,
         executor: &Executor<'_>,
     ) -> Result<(SeedResult, Conclusion), ExecuteError> {
-        let Run { plan, conclusion, record: behaviour } = self.execute(job, executor)?;
+        let Run { plan, conclusion, record: behavior } = self.execute(job, executor)?;
         let (first, policy) = (Run { plan, conclusion, record: () }, Policy::of(&self.plan));
         let judged = judge(first, policy.for_one_run(), &|plan| Run::execute(plan, executor))?;
-        Ok((SeedResult { behaviour, ..self.result(&judged) }, judged.into_run().conclusion))
+        Ok((
+            SeedResult { behaviour: behavior, ..self.result(&judged) },
+            judged.into_run().conclusion,
+        ))
     }
 }
 

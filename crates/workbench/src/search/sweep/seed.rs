@@ -79,13 +79,13 @@ impl Seed {
         let control = |plan| execute(Self { plan, max_work: None, ..self.clone() });
         let judged = judge(first, Policy::of(&self.plan), &control)?;
         let mut result = self.result(&judged);
-        let Run { plan, conclusion, record: (behaviour, record) } = judged.into_run();
+        let Run { plan, conclusion, record: (behavior, record) } = judged.into_run();
         if result.validity != Verdict::Valid {
             let powered = self.with_power(&plan, &conclusion)?.map(control).transpose()?;
             let needs_power = powered.is_some_and(|run| run.conclusion.validity == Validity::Valid);
             result.hint = self.hint(&plan, needs_power).or(result.hint);
         }
-        Ok((SeedResult { behaviour, ..result }, Run { plan, conclusion, record }))
+        Ok((SeedResult { behaviour: behavior, ..result }, Run { plan, conclusion, record }))
     }
 
     /// Runs a job of its plan.

@@ -95,7 +95,19 @@ impl Setup {
         unless_ruled_out(promise::has_targets(&self.base).then_some("--expect or --availability"))?;
         require(HAS_SUPERVISOR, "needs the `glomers` program on Linux")?;
         require(promise::is_accepted(&self.base, KILL), "the key `faults` allows no restart")?;
-        require(!self.subject.durable_roles.is_empty(), "no node reads its files after a restart")
+        self.has_observed(
+            !self.subject.durable_roles.is_empty(),
+            "no node reads its files after a restart",
+        )
+    }
+
+    /// Requires something that the probe sees only while the nodes serve operations.
+    pub(super) fn has_observed(&self, is_seen: bool, otherwise: &str) -> Result<(), Reason> {
+        require(
+            is_seen || !self.subject.is_uncertain,
+            "unknown: too few operations succeeded in the probe",
+        )?;
+        require(is_seen, otherwise)
     }
 
     /// Requires a test program whose faults may be planned.

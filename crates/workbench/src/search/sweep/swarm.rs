@@ -179,7 +179,7 @@ fn vary_latency(plan: &mut Plan, random: &mut Random, long_tail: &mut Random) ->
 }
 
 /// Extends a run by a period without faults, in which the nodes must serve requests again.
-fn add_calm_period(plan: &mut Plan) {
+pub(super) fn add_calm_period(plan: &mut Plan) {
     if !plan.has(Behavior::LIVENESS_ENDS_SCRIPT)
         && let Some(script) = &mut plan.nemesis_script
     {
@@ -202,7 +202,7 @@ fn long_tail_limit_ms(plan: &Plan) -> Option<f64> {
 
 /// Whether the run needs a calm period at its end, because it has no final reads to show that the
 /// nodes recover. Nodes that have lost their disks need not recover.
-fn needs_calm_period(plan: &Plan) -> bool {
+pub(super) fn needs_calm_period(plan: &Plan) -> bool {
     plan.has_faults()
         && plan.liveness.is_zero()
         && plan.nemesis_kill_storage != KillStorage::Lost

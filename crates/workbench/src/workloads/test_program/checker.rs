@@ -262,11 +262,13 @@ impl Failed {
     }
 
     fn of_case(&self, result: &CaseResult) -> Self {
+        // The launcher adds the lines around its own message.
+        let is_quoted = !result.is_named() && self.message() == result.message;
         let is_examined =
             result.reason != Reason::MustPass && self.kind == FindingKind::TestConnectionError;
         Self {
             kind: if is_examined { FindingKind::TestFailed } else { self.kind },
-            outcome: if result.is_named() { result.outcome() } else { self.outcome.clone() },
+            outcome: if is_quoted { self.outcome.clone() } else { result.outcome() },
             operations: self.operations.clone(),
         }
     }

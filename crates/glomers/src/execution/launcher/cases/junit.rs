@@ -23,8 +23,9 @@ use super::text::{self, indentation};
 use crate::platform::clock::time_of_day;
 
 const FAILURES: [&str; 2] = ["failure", "error"];
-/// The other attempts of a case, as Surefire, Gradle and nextest report them.
-const RERUNS: [&str; 4] = ["flakyFailure", "flakyError", "rerunFailure", "rerunError"];
+/// The attempts before a pass and those after a failure, as Surefire, Gradle and nextest name them.
+const EARLIER_ATTEMPTS: [&str; 2] = ["flakyFailure", "flakyError"];
+const LATER_ATTEMPTS: [&str; 2] = ["rerunFailure", "rerunError"];
 const MAX_FILE_BYTES: u64 = 256 << 20;
 /// If the time of day is further from the launcher's stopwatch, it has jumped.
 const CLOCK_TOLERANCE_US: u64 = 1_000;
@@ -128,14 +129,7 @@ impl File<'_> {
                 reports.mark_truncated("pytest was interrupted during a case");
                 continue;
             }
-            for rerun in children(case, &RERUNS) {
-                reports.push(CaseReport {
-                    name: name.clone(),
-                    status: CaseStatus::Retried,
-                    messages: self.messages(rerun),
-                    span_us: self.period.span(rerun),
-                });
-            }
+            self.read_attempts(case, &EARLIER_ATTEMPTS, reports);
             let mut messages = self.failures(case);
             let status = if !messages.is_empty() {
                 CaseStatus::Failed
@@ -155,6 +149,18 @@ impl File<'_> {
                 // pytest lists a failed case again, with an error, if its teardown fails too.
                 reports.push_or_extend_failure(report);
             }
+            self.read_attempts(case, &LATER_ATTEMPTS, reports);
+        }
+    }
+
+    fn read_attempts(&self, case: Node<'_, '_>, tags: &'static [&str], reports: &mut Reports) {
+        for attempt in children(case, tags) {
+            reports.push(CaseReport {
+                name: name(case),
+                status: CaseStatus::Retried,
+                messages: self.messages(attempt),
+                span_us: self.period.span(attempt),
+            });
         }
     }
 
@@ -215,8 +221,9 @@ fn has_unlisted_failures(suite: Node<'_, '_>) -> bool {
         let mut counts = ["failures", "errors"].into_iter().filter_map(|key| node.attribute(key));
         counts.any(|count| count.parse().is_ok_and(|count: u64| count > 0))
     };
-    let explains =
-        |node| has_tag(node, &FAILURES) || has_tag(node, &RERUNS) || counts_failures(node);
+    let explains = |node| {
+        has_tag(node, &FAILURES) || has_tag(node, &EARLIER_ATTEMPTS) || counts_failures(node)
+    };
     counts_failures(suite) && !suite.descendants().skip(1).any(explains)
 }
 

@@ -15,6 +15,8 @@ pub(in crate::execution::launcher) struct Reports {
     pub(in crate::execution::launcher) cases: Vec<CaseReport>,
     /// Why results are missing, as the end of a sentence that begins with "The test exited, but".
     pub(in crate::execution::launcher) truncation: Option<String>,
+    /// Whether they are from TAP without a plan.
+    pub(in crate::execution::launcher) lacks_plan: bool,
     bytes: usize,
 }
 
@@ -40,6 +42,7 @@ impl Reports {
 
     pub(super) fn append(&mut self, other: Self) {
         self.truncation = self.truncation.take().or(other.truncation);
+        self.lacks_plan |= other.lacks_plan;
         other.cases.into_iter().for_each(|case| self.push(case));
     }
 

@@ -227,14 +227,13 @@ impl Group {
     /// Compares the results with the plan, and forgets both.
     fn end_plan(&mut self) {
         let count = std::mem::take(&mut self.result_count);
-        let reason = match self.plan.take() {
-            Some(plan) if plan <= count => return,
-            Some(plan) => format!("reported only {count} of the cases in its TAP plan 1..{plan}"),
-            None => {
-                format!("printed no TAP plan, such as 1..{count}, so it may have stopped early")
-            }
-        };
-        self.reports.mark_truncated(reason);
+        match self.plan.take() {
+            Some(plan) if plan <= count => {}
+            Some(plan) => self.reports.mark_truncated(format!(
+                "reported only {count} of the cases in its TAP plan 1..{plan}"
+            )),
+            None => self.reports.lacks_plan = true,
+        }
     }
 
     /// Adds subtests whose group has no result.

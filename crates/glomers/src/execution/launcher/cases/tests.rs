@@ -53,6 +53,7 @@ fn listing(reports: &Reports) -> String {
         }
     }
     listing.extend(reports.truncation.iter().map(|reason| format!("Truncated: {reason}")));
+    listing.extend(reports.lacks_plan.then(|| "No plan".to_owned()));
     listing
 }
 
@@ -137,7 +138,8 @@ fn tap_that_stops_early_is_truncated() {
         "1..2\nok 1 a\n1..1\nok 1 b",
         "ok 1 a\n1..1\nok 1 b",
     ] {
-        assert!(printed(output).truncation.is_some(), "{output}");
+        let Reports { truncation, lacks_plan, .. } = printed(output);
+        assert!(truncation.is_some() || lacks_plan, "{output}");
     }
     assert_eq!(
         summaries(&printed("# Subtest: all\n    ok 1 - a\n    # Subtest: b")),

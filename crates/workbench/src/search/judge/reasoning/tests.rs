@@ -65,6 +65,8 @@ fn each_reason_follows_from_its_experiments() {
     check(last, &[(BEFORE, Same), (Restarted, Invalid)], Reason::MaybeLeftovers);
     check(last, &[(BEFORE, Passes), (AFTER, Invalid), (Restarted, Same)], Reason::MaybeLeftovers);
     check(failed, &[(CutOff, Different), held, patient, (NeverArrived, Gone)], Reason::Continued);
+    check(Situation { cause: Cause::Overlap, ..answered }, &[], Reason::Race);
+    check(Situation { cause: Cause::Overlap, ..failed }, &[], Reason::Unconfirmed);
     let hung = Situation { is_unfinished: true, hangs: true, follows_trouble: true, ..answered };
     check(hung, &[held, patient], Reason::Hangs);
     check(last, &[(BEFORE, Passes), (AFTER, Passes), (Restarted, Same)], Reason::MaybeLeftovers);

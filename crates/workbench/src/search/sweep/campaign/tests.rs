@@ -124,6 +124,7 @@ fn every_plan_respects_the_options() {
                 ADVERSARY => plan.settings.words(&FAULTS).iter().all(|it| base.has_fault(it)),
                 _ => fault == OPERATOR,
             };
+            let strategy = strategy.expect("no run of the probe has failed");
             for (option, is_respected) in [
                 ("nodes", open.nodes || plan.nodes == base.nodes),
                 ("rate", open.rate || plan.rate_hz.total_cmp(&base.rate_hz).is_eq()),
@@ -154,12 +155,12 @@ fn each_strategy_gets_one_of_the_first_seeds_and_its_share_of_the_rest() {
         let Campaign { members, period, .. } = any_campaign(case);
         let is_long = members.iter().any(|it| it.trials.len() > it.weight);
         let first = (0..members.len()).filter(|&it| !is_long || !members[it].trials.is_empty());
-        assert!(first.zip(&period).all(|(member, turn)| member == turn.0), "case {case}");
+        assert!(first.zip(&period).all(|(member, slot)| member == slot.member), "case {case}");
         let rounds = members.iter().map(|it| it.trials.len().div_ceil(it.weight));
         let rounds = rounds.fold(1, usize::max);
         for (index, Member { strategy, weight, trials, .. }) in members.iter().enumerate() {
             let share = if trials.is_empty() { rounds * weight } else { trials.len() };
-            let turns = period.iter().filter(|it| it.0 == index).map(|it| it.1);
+            let turns = period.iter().filter(|it| it.member == index).map(|it| it.turn);
             assert!(turns.eq(0..share), "{} in case {case}", strategy.name);
         }
     }

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::plan::Plan;
 use crate::search::judge::Run;
+use crate::search::sweep::swarm::{add_calm_period, needs_calm_period};
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct FailedProbe {
@@ -49,12 +50,16 @@ impl FailedProbe {
             cluster: base.cluster.clone(),
             workload_file: base.workload_file.clone(),
             recovery: base.recovery,
+            fail_fast: true,
             expectations: Vec::new(),
             availability: AvailabilityGoal::None,
             test_rules: &self.plan.test_rules | &base.test_rules,
             ..self.plan.clone()
         };
         plan.load.waits_for_recovery = base.load.waits_for_recovery;
+        if !plan.has_test() && needs_calm_period(&plan) {
+            add_calm_period(&mut plan);
+        }
         plan
     }
 }

@@ -10,7 +10,7 @@ use crate::plan::cases::CaseResult;
 use crate::plan::service::{Point, PointKind, TestRule};
 use crate::plan::{FaultScript, KillStorage, Plan};
 use crate::run::CheckedPlan;
-use crate::run::test_host::CaseRun;
+use crate::run::test_host::{CaseFailure, CaseRun};
 use crate::search::judge::Run;
 use crate::search::points::points;
 use crate::search::trial::{self, Action, DOWNTIME, Trial};
@@ -59,7 +59,7 @@ impl TestProfile {
         self.rules.extend(entries.copied().map(TestRule::Expects));
         let failures = run.facts.account.test.failures();
         let honest = failures.filter(|it| it.ends_at_failed_request() && !it.traffic.has_slept);
-        self.rules.extend(honest.map(|failure| failure.honesty()));
+        self.rules.extend(honest.map(CaseFailure::honesty));
     }
 
     /// A run that only observes one execution.
@@ -95,10 +95,11 @@ pub(super) fn lost_requests(probe: &Plan, baseline: &Conclusion) -> Plan {
     Plan { nemesis_script: Some(FaultScript::new(script)), ..probe.clone() }
 }
 
-/// The errors and the log entries of the cases in a run without faults.
+/// What might look like a failure, but also happens in this run without faults.
 pub(crate) fn expectations(run: &Conclusion) -> impl Iterator<Item = TestRule> {
     let hashes = cases(run).iter().flat_map(|case| case.traffic.errors.union(&case.log_entries));
-    hashes.copied().map(TestRule::Expects)
+    let plan = run.facts.account.test.is_unplanned.then_some(TestRule::Unplanned);
+    hashes.copied().map(TestRule::Expects).chain(plan)
 }
 
 /// How long the first execution has taken.

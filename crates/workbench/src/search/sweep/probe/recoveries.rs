@@ -81,7 +81,8 @@ pub(super) fn survey(
             count += usize::from(others(point));
             !others(point) || count <= MAX_POINTS
         });
-        let is_whole = count <= MAX_POINTS && index < outcomes.len();
+        let is_whole = count <= MAX_POINTS
+            && outcomes.get(index).is_some_and(|outcome| outcome.has_all_events);
         let (role, recovery) = (role.clone(), recovery.clone());
         all.push(RecoveryPoints { role, recovery, points, is_whole });
     }

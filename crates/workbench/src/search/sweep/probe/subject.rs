@@ -33,6 +33,9 @@ pub struct Subject {
     pub(crate) state_file: Option<String>,
     /// Whether a host syncs any file, if only a log.
     pub(crate) has_syncs: bool,
+    /// Whether the nodes have served too few operations to show all their threads and files.
+    #[serde(default)]
+    pub(crate) is_uncertain: bool,
     /// How long a test program takes without faults, rounded up.
     pub(crate) test_length: Option<Duration>,
     /// Which errors it expects, and how it takes a lost request.

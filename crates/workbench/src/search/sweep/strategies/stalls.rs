@@ -34,7 +34,7 @@ fn applies(setup: &Setup) -> Result<(), Reason> {
     unless_ruled_out(setup.limits.stalls_ruled_out_by.as_deref())?;
     require(HAS_SUPERVISOR, "needs the `glomers` program on Linux")?;
     require(is_accepted(&setup.base, STALL), "ruled out by the key `faults`")?;
-    require(setup.subject.has_threads, "each node serves its requests on one thread")
+    setup.has_observed(setup.subject.has_threads, "each node serves its requests on one thread")
 }
 
 fn plan(turn: &Turn<'_>) -> Draft {
