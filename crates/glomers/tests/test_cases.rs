@@ -168,7 +168,7 @@ fn a_failure_in_the_probe_is_the_first_seed() {
 fn a_budget_must_last_for_each_write_and_a_pass_states_its_coverage() {
     let Some(sandbox) = bank("", "deposit session", API) else { return };
     let short = || sandbox.glomers("sweep bank.toml --strategy points --budget 1ms --out results");
-    short().expect_code(2).expect_said(&["before each write had one fault"]);
+    short().expect_code(2).expect_said(&["needs 1 more seed"]);
     sandbox.glomers("merge results").expect_code(2);
     let ended = short();
     let last = ended.expect_code(0).stdout.lines().last().expect("it has a verdict");
@@ -199,5 +199,11 @@ fn a_missing_plan_is_a_failure_only_if_the_test_usually_prints_one() {
     let Some(sandbox) = bank("unplanned", "balance deposit", API) else { return };
     sweep(&sandbox, 1, "").expect_code(0);
     build(&sandbox, "quits retries-resets");
-    sweep(&sandbox, 1, "").expect_code(1).expect_said(&["before it printed its TAP plan"]);
+    sweep(&sandbox, 4, "-x").expect_code(1).expect_said(&["before it printed its TAP plan"]);
+}
+
+#[test]
+fn an_honest_error_does_not_excuse_the_timeout_of_the_next_case() {
+    let Some(sandbox) = bank("keeps-mutex", "deposit balance", API) else { return };
+    sweep(&sandbox, 1, "").expect_code(2).expect_said(&["needs review", "timed out"]);
 }

@@ -68,12 +68,15 @@ static void mailer(void) {
 static char failure[LINE];
 
 static int expect(long expected, const char *request, long id) {
+    static int is_locked;
+    if (is_locked && !*failure) return sleep(2), strcpy(failure, "timed out"), 0;
     char line[LINE];
     int fd = dial("api");
     int is_answered = fd != FAILED && dprintf(fd, request, id) > 0 && receive(fd, line);
     close(fd);
     if (!*failure && !is_answered) strcpy(failure, "no answer");
     if (!*failure && atol(line) != expected) sprintf(failure, "got %s, not %ld", line, expected);
+    is_locked = *failure && has("keeps-mutex");
     return !*failure;
 }
 

@@ -9,7 +9,7 @@ use glomers_node::Time;
 
 use super::record::{CaseFailure, CaseRun, Execution};
 use super::restraint::Restraint;
-use super::traffic::{ExecutionTraffic, PERSISTENT};
+use super::traffic::{ExecutionTraffic, PERSISTENT, TEARDOWN};
 use crate::plan::cases::{CaseResult, FailureId, Reason};
 use crate::plan::service::{TestRule, stable_hash};
 use crate::plan::suite::{CaseReport, CaseStatus, Message, SuiteEnd, SuiteReport};
@@ -40,6 +40,7 @@ impl EndedExecution<'_> {
             self.case(report, self.time(start)..self.time(end), is_shared)
         });
         let mut cases: Vec<CaseRun> = named.chain(self.remainder()).collect();
+        self.mark_silent_waits(&mut cases);
         let mut counts = BTreeMap::new();
         for case in &mut cases {
             let count = counts.entry(case.name.clone()).or_default();
@@ -49,6 +50,24 @@ impl EndedExecution<'_> {
             failure.id.position = position;
         }
         cases
+    }
+
+    /// Most runners end a case that hangs, and report an ordinary failure. The failed request of an
+    /// earlier case does not explain why this one waited after the faults, and sent nothing.
+    fn mark_silent_waits(&self, cases: &mut [CaseRun]) {
+        let (mut previous_end, origin) = (None, self.traffic.origin);
+        for case in cases.iter_mut().filter(|case| !case.is_shared) {
+            let Some(start) = previous_end.replace(case.period.end) else { continue };
+            let calm_since = self.traffic.calm_since.map(|at| at.since(origin).max(start));
+            for failure in &mut case.failures {
+                let has_waited = calm_since.is_some_and(|at| at + TEARDOWN <= failure.at);
+                let is_silent =
+                    !self.traffic.contact.is_active(origin + start, origin + failure.at);
+                if has_waited && is_silent {
+                    (failure.is_unfinished, failure.hangs) = (true, true);
+                }
+            }
+        }
     }
 
     /// The execution as a case of its own, unless the reported cases account for how it ended.
@@ -141,7 +160,7 @@ impl EndedExecution<'_> {
     }
 
     /// The messages of an attempt that has ended at this time, without those that are known to be
-    /// mere log entries.
+    /// mere log entries. Only a sweep can tell those from errors, so a single run takes the last.
     fn failure_messages<'a>(&self, report: &'a CaseReport, end: Time) -> Vec<&'a Message> {
         let rules = self.traffic.rules;
         let is_in_sweep = rules.contains(&TestRule::Lenient);
@@ -154,7 +173,8 @@ impl EndedExecution<'_> {
         }
         let is_log_entry = |message: &Message| {
             log_hash(message).is_some_and(|hash| {
-                rules.contains(&TestRule::Expects(hash))
+                !is_in_sweep
+                    || rules.contains(&TestRule::Expects(hash))
                     || message.at_us.is_some_and(|us| !self.is_disturbed(self.time(us)))
             })
         };

@@ -152,6 +152,12 @@ impl Contact {
         all.filter(move |it| start < it.at && it.at <= end)
     }
 
+    /// Whether a request was answered or has failed in a period.
+    pub(super) fn is_active(&self, start: Time, end: Time) -> bool {
+        let next_answer = self.answers.get(self.answers.partition_point(|at| *at <= start));
+        next_answer.is_some_and(|at| *at <= end) || self.failures(start, end).next().is_some()
+    }
+
     /// The connections on which the test waits for a reply that is not a refusal.
     pub(super) fn waiting(&self) -> impl Iterator<Item = u64> {
         let is_waiting = |link: &Link| {

@@ -70,7 +70,7 @@ pub(crate) struct CaseFailure {
     pub(crate) follows_fault: bool,
     /// Whether its case gets another try after the recovery.
     pub(crate) is_retried: bool,
-    /// Whether its case never ended.
+    /// Whether its case never ended, or only waited until its runner gave up.
     pub(crate) is_unfinished: bool,
     /// Whether the case was still running long after the faults.
     pub(crate) hangs: bool,

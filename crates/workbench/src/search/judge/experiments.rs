@@ -209,8 +209,8 @@ impl Experiments<'_> {
         Ok(Reaction::Different)
     }
 
-    /// Whether the failure stays the same if the test is cut off at this time. If a case polls until
-    /// its deadline, the cut itself may cause that.
+    /// Whether the failure stays the same if the test is cut off at this time. If a case polls
+    /// until its deadline, the cut itself may cause that.
     fn fails_without_answers(&mut self, since: Duration) -> Result<bool, Abort> {
         let account = self.run(self.failed.cut_off(since))?;
         let case = self.counterpart(&account);

@@ -32,7 +32,8 @@ impl Budget {
 pub(super) fn shortfall(seeds: u64) -> Option<String> {
     (seeds > 0).then(|| {
         format!(
-            "The budget ended before each write had one fault. A verdict needs {}.\n\n",
+            "A verdict needs {}, so that each write has had one fault, and each failure of \
+             the probe is judged.\n\n",
             count(seeds, "more seed")
         )
     })
