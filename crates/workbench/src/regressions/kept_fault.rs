@@ -58,8 +58,11 @@ impl KeptFault {
         let (timed, aimed): (Vec<_>, Vec<_>) =
             statements.partition(|statement| matches!(statement.start, Start::At(_)));
         let Start::When { trigger, .. } = aimed.first()?.start.clone() else { return None };
+        // A run of the probe has faults at several requests.
+        let is_same = |it: &Statement| matches!(&it.start, Start::When { trigger: own, .. } if *own == trigger);
+        let is_single = aimed.iter().all(is_same);
         let plan = Plan { revision: Plan::REVISION, ..plan };
-        Some(Self { hosts: plan.hosts(), plan, trigger, aimed, timed })
+        is_single.then(|| Self { hosts: plan.hosts(), plan, trigger, aimed, timed })
     }
 
     pub(super) fn plan(&self) -> &Plan {

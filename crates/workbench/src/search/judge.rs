@@ -15,6 +15,8 @@ mod experiments;
 mod policy;
 mod reasoning;
 
+use std::ops::ControlFlow;
+
 use glomers_check::Validity;
 use glomers_world::HAS_SUPERVISOR;
 
@@ -157,6 +159,21 @@ impl Run<()> {
         executor: &Executor<'_>,
     ) -> Result<Self, ExecuteError> {
         Ok(Self { conclusion: executor.run(Job::new(&plan))?.conclusion, plan, record: () })
+    }
+
+    /// Runs the plans, in parallel if possible.
+    pub(crate) fn execute_all(
+        plans: impl IntoIterator<Item = Plan>,
+        executor: &Executor<'_>,
+    ) -> Result<Vec<Self>, ExecuteError> {
+        let mut runs = Vec::new();
+        let execute =
+            |plan, executor: &Executor<'_>| Self::execute(CheckedPlan::new(plan)?, executor);
+        executor.for_each(plans, execute, |run| {
+            runs.push(run);
+            ControlFlow::Continue(())
+        })?;
+        Ok(runs)
     }
 }
 

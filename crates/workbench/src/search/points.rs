@@ -157,9 +157,10 @@ impl Group {
         let reply = (middle..)
             .zip(&entries[middle..])
             .skip(1)
-            .find(|it| ends_exchange(&entries[middle], it.1));
-        let reply =
-            reply.filter(|(_, it)| it.is_reply && kind == PointKind::Request).map(|it| it.0);
+            .find(|(_, later)| ends_exchange(&entries[middle], later));
+        let reply = reply
+            .filter(|(_, it)| it.is_reply && kind == PointKind::Request)
+            .map(|(index, _)| index);
         let silence = |index: usize, host: &NodeId| {
             let mut later = entries[index + 1..].iter().filter(|it| !is_sync(it));
             let next = later.find(|it| host == if it.is_reply { &it.dest } else { &it.src });
@@ -169,7 +170,7 @@ impl Group {
             occurrences: own.iter().map(|&(count, index)| (count, entries[index].at)).collect(),
             is_answered: reply.is_some(),
             causes_sync: reply.is_some()
-                && own.iter().any(|it| exchange(entries, it.1).any(is_sync)),
+                && own.iter().any(|&(_, index)| exchange(entries, index).any(is_sync)),
             after_kill_of: None,
             context: Context {
                 silences: reply

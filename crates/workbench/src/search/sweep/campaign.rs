@@ -78,13 +78,14 @@ impl Campaign {
             return Err(selected.find_map(describe).unwrap_or_default());
         }
         let period = deal(&mut members);
-        let writes = setup.survey().map_or(0, |survey| seeds_for_writes(survey, &members, &period));
+        let writes = setup.survey().ok().map(|survey| seeds_for_writes(survey, &members, &period));
         // The seeds of a challenge are fixed.
         let is_open = setup.limits.strategies.is_empty() && !setup.limits.is_official;
         let failed = if is_open { &setup.subject.failed_runs[..] } else { &[] };
-        let start = if failed.iter().any(|run| run.is_invalid) { 0 } else { writes };
-        let (probe_seeds, first_pass) =
-            (start..start + failed.len() as u64, writes + failed.len() as u64);
+        let is_later = !failed.is_empty() && failed.iter().all(|run| !run.is_urgent);
+        let start = if is_later { writes.unwrap_or(period.len() as u64) } else { 0 };
+        let probe_seeds = start..start + failed.len() as u64;
+        let first_pass = writes.unwrap_or(start) + failed.len() as u64;
         Ok(Self { period, probe_seeds, first_pass, members, setup: Arc::new(setup) })
     }
 

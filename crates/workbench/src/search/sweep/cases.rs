@@ -122,8 +122,10 @@ impl CaseResult {
     /// What the failures of one row have in common. `None` if this one does not count.
     pub fn row(&self) -> Option<(CaseVerdict, String)> {
         // Go begins a message with its position, which differs from case to case.
-        let position =
-            self.message.split_once(": ").filter(|it| it.0.contains(".go:") && !it.0.contains(' '));
+        let position = self
+            .message
+            .split_once(": ")
+            .filter(|(start, _)| start.contains(".go:") && !start.contains(' '));
         let message = position.map_or(&*self.message, |(_, message)| message);
         match self.reason.verdict() {
             CaseVerdict::Wrong => Some((CaseVerdict::Wrong, pattern(message))),
@@ -281,8 +283,9 @@ impl CaseRow {
             cases.extend((!cases.contains(case)).then(|| case.clone()));
             by_message.entry(signature(message)).or_default().insert(case.clone());
         }
-        let entries =
-            by_message.into_iter().map(|it| Accepted::new(Vec::from_iter(it.1), &it.0, verdict));
+        let entries = by_message
+            .into_iter()
+            .map(|(message, cases)| Accepted::new(Vec::from_iter(cases), &message, verdict));
         let has_details = first.reason == Reason::Overlap;
         let hint = result
             .hint
@@ -295,7 +298,9 @@ impl CaseRow {
             message: if has_details { result.sentence.clone() } else { first.message.clone() },
             fault: result.variation.clone(),
             reason: first.explanation() + &hint.collect::<String>(),
-            seeds: Vec::from_iter(BTreeSet::from_iter(failures.iter().map(|it| it.0.seed))),
+            seeds: Vec::from_iter(BTreeSet::from_iter(
+                failures.iter().map(|(result, _)| result.seed),
+            )),
             entries: entries.collect(),
             run: None,
         })

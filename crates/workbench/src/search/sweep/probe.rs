@@ -3,12 +3,13 @@
 //!
 //! - `subject`: the result; `failed`: the runs that were not valid;
 //! - `recoveries`: the points at which replicas are attacked;
-//! - `baseline`, `profile` and `survey`: the runs of a test program.
+//! - `baseline`, `profile`, `survey` and `singles`: the runs of a test program.
 
 pub(crate) mod baseline;
 mod failed;
 pub(crate) mod profile;
 mod recoveries;
+mod singles;
 mod subject;
 pub(super) mod survey;
 

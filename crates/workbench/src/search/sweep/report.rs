@@ -211,7 +211,7 @@ impl Report {
         let detailed = if self.groups.is_empty() { MAX_DETAILED } else { 0 };
         let (mut text, mut others, mut hints) = (String::new(), Vec::new(), Vec::new());
         for (index, (doubt, group)) in
-            doubts(self).into_iter().filter(|it| !self.has_rows(&it.1)).enumerate()
+            doubts(self).into_iter().filter(|(_, group)| !self.has_rows(group)).enumerate()
         {
             let outcome = match (doubt, group.seeds.len()) {
                 (Doubt::Excused(_) | Doubt::Late, _) => continue,

@@ -14,8 +14,9 @@ use crate::search::sweep::swarm::{add_calm_period, needs_calm_period};
 pub(crate) struct FailedProbe {
     /// What the run did.
     pub(crate) description: String,
-    /// Otherwise it only has failed cases, which experiments excuse in most sweeps.
-    pub(crate) is_invalid: bool,
+    /// Whether it precedes all other seeds. Failed cases can wait, because most are excused, and so
+    /// can a violation without faults, because most seeds have it too.
+    pub(crate) is_urgent: bool,
     /// Without the files that it shares with the sweep.
     plan: Plan,
 }
@@ -28,7 +29,7 @@ impl FailedProbe {
     pub(super) fn of<T>(Run { plan, conclusion, .. }: &Run<T>, faults: &str) -> Option<Self> {
         (conclusion.validity != Validity::Valid).then(|| Self {
             description: format!("the probe's run with {faults}"),
-            is_invalid: conclusion.validity == Validity::Invalid,
+            is_urgent: conclusion.validity == Validity::Invalid,
             plan: Plan { cluster: None, workload_file: None, ..Plan::clone(plan) },
         })
     }
@@ -41,7 +42,11 @@ impl FailedProbe {
 
     /// The part of the run before its first fault, which began at this time.
     pub(super) fn until(self, time_limit: Duration) -> Self {
-        Self { plan: Plan { time_limit, nemesis_script: None, ..self.plan }, ..self }
+        Self {
+            plan: Plan { time_limit, nemesis_script: None, ..self.plan },
+            is_urgent: false,
+            ..self
+        }
     }
 
     /// The same run, with the recovery time and the rules of the sweep's other seeds.
