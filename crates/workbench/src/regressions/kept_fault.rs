@@ -59,8 +59,10 @@ impl KeptFault {
             statements.partition(|statement| matches!(statement.start, Start::At(_)));
         let Start::When { trigger, .. } = aimed.first()?.start.clone() else { return None };
         // A run of the probe has faults at several requests.
-        let is_same = |it: &Statement| matches!(&it.start, Start::When { trigger: own, .. } if *own == trigger);
-        let is_single = aimed.iter().all(is_same);
+        let is_single = aimed.iter().all(|statement| match &statement.start {
+            Start::When { trigger: own, .. } => *own == trigger,
+            Start::At(_) => false,
+        });
         let plan = Plan { revision: Plan::REVISION, ..plan };
         is_single.then(|| Self { hosts: plan.hosts(), plan, trigger, aimed, timed })
     }

@@ -14,8 +14,8 @@ use crate::search::sweep::swarm::{add_calm_period, needs_calm_period};
 pub(crate) struct FailedProbe {
     /// What the run did.
     pub(crate) description: String,
-    /// Whether it precedes all other seeds. Failed cases can wait, because most are excused, and so
-    /// can a violation without faults, because most seeds have it too.
+    /// Whether it precedes all other seeds. Failed cases can wait, because most are excused, and
+    /// so can a violation without faults, because most seeds have it too.
     pub(crate) is_urgent: bool,
     /// Without the files that it shares with the sweep.
     plan: Plan,
