@@ -4,18 +4,17 @@
 //! write by the other side. Sweeps tell requests apart by their [`name`]. Scripts may also use the
 //! *shape*: the first words without punctuation and digits, or else the size.
 
+mod log;
 pub(crate) mod name;
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::rc::Rc;
 use std::time::Duration;
 
-use glomers_node::Time;
 use glomers_protocol::NodeId;
 use glomers_world::internal::surroundings;
 use glomers_world::{Side, World};
 
+pub(super) use self::log::RequestLog;
 use crate::plan::service::PointKind;
 
 const SHAPE_BYTES: usize = 512;
@@ -98,63 +97,6 @@ pub(super) fn watch(world: &mut World, mut see: impl FnMut(&Entry) + 'static) {
             }
         }
     });
-}
-
-/// The requests, replies and syncs of a run.
-pub(super) struct RequestLog {
-    entries: Rc<RefCell<Vec<Entry>>>,
-    start: Time,
-    /// How many entries count.
-    length: usize,
-    sync_counts: BTreeMap<NodeId, u64>,
-}
-
-impl RequestLog {
-    pub(super) fn start(world: &mut World) -> Self {
-        let entries = Rc::<RefCell<Vec<Entry>>>::default();
-        let log = Self {
-            entries: Rc::clone(&entries),
-            start: world.now(),
-            length: MAX_ENTRIES,
-            sync_counts: BTreeMap::new(),
-        };
-        watch(world, move |entry| {
-            if entries.borrow().len() < MAX_ENTRIES {
-                entries.borrow_mut().push(entry.clone());
-            }
-        });
-        log
-    }
-
-    /// Attributes a host's new syncs to the last request that was sent to it.
-    pub(super) fn observe_syncs(&mut self, now: Time, host: &NodeId, count: u64) {
-        let before = self.sync_counts.insert(host.clone(), count).unwrap_or(count);
-        let mut entries = self.entries.borrow_mut();
-        for _ in (before..count).take(MAX_ENTRIES - entries.len()) {
-            let request = entries.iter().rfind(|it| it.dest == *host && !it.is_reply);
-            let (src, name) = request.map_or((host, ""), |it| (&it.src, &it.name));
-            let sync = Entry {
-                at: now.since(self.start),
-                kind: PointKind::Sync,
-                is_reply: false,
-                src: src.clone(),
-                dest: host.clone(),
-                connection: request.and_then(|it| it.connection),
-                name: name.to_owned(),
-                shape: String::new(),
-            };
-            entries.push(sync);
-        }
-    }
-
-    /// Ignores what follows.
-    pub(super) fn stop(&mut self) {
-        self.length = self.entries.borrow().len();
-    }
-
-    pub(super) fn finish(self) -> Vec<Entry> {
-        self.entries.take().into_iter().take(self.length).collect()
-    }
 }
 
 /// Whether a write begins with a record of TLS.

@@ -297,12 +297,12 @@ pub(crate) fn outcome(completion: &Operation) -> &str {
 /// An execution as one case.
 pub(crate) fn whole(completion: &Operation) -> CaseResult {
     let message = outcome(completion).lines().next().filter(|_| !completion.is_ok());
+    let reason = if completion.is_ok() { Reason::Passed } else { Reason::Open };
+    let case = if completion.f == CHECK { CaseResult::CHECK } else { CaseResult::WHOLE };
     CaseResult {
-        reason: if completion.is_ok() { Reason::Passed } else { Reason::Open },
-        flaw: None,
-        case: if completion.f == CHECK { CaseResult::CHECK } else { CaseResult::WHOLE }.to_owned(),
         message: message.unwrap_or_default().to_owned(),
         is_final: completion.get("final?").is_some(),
+        ..CaseResult::new(case, reason)
     }
 }
 

@@ -68,11 +68,10 @@ pub(super) fn failures(completion: &Operation) -> Option<Vec<CaseResult>> {
     let row = |row: &Value| {
         let text = |key| row.get(key)?.as_str();
         Some(CaseResult {
-            reason: variant::<Reason>(text("ground")?)?,
             flaw: text("flaw").and_then(variant),
-            case: text("case")?.to_owned(),
             message: text("message")?.to_owned(),
             is_final: completion.get("final?").is_some(),
+            ..CaseResult::new(text("case")?, variant::<Reason>(text("ground")?)?)
         })
     };
     completion.get(FAILURES)?.as_sequence()?.iter().map(row).collect()

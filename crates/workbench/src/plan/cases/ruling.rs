@@ -1,0 +1,175 @@
+//! What the judge decides about a failure, and on which evidence.
+
+use serde::{Deserialize, Serialize};
+
+use super::{CaseResult, CaseVerdict};
+
+/// The evidence for a verdict. [`Reason::sentence`] describes each.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Reason {
+    Arrival,
+    Transient,
+    Lasting,
+    Stuck,
+    NeedsRestart,
+    AfterRecovery,
+    Race,
+    MustPass,
+    Open,
+    AnswerDuringFault,
+    InVain,
+    Continued,
+    Hangs,
+    MaybeLeftovers,
+    TimeSensitive,
+    Flaky,
+    NoMessage,
+    Unconfirmed,
+    Overlap,
+    Accepted,
+    FailedRequest,
+    Late,
+    Delayed,
+    Leftovers,
+    Passed,
+}
+
+impl Reason {
+    pub(crate) fn verdict(self) -> CaseVerdict {
+        self.meaning().0
+    }
+
+    pub(crate) fn sentence(self) -> &'static str {
+        self.meaning().1
+    }
+
+    fn meaning(self) -> (CaseVerdict, &'static str) {
+        use CaseVerdict::{Accepted, Interrupted, Review, Survived, Wrong};
+        match self {
+            Self::Arrival => (
+                Wrong,
+                "The case passes if the request never arrives, but fails if it has taken effect. \
+                 Waiting for the recovery does not help.",
+            ),
+            Self::Transient => (
+                Wrong,
+                "The case passes if the request never arrives. If it has taken effect, a later \
+                 request gets this answer.",
+            ),
+            Self::Lasting => {
+                (Wrong, "The case gets this result even if it asks after the recovery.")
+            }
+            Self::Stuck => (Wrong, "Its requests keep failing, even long after the fault."),
+            Self::NeedsRestart => {
+                (Wrong, "The case fails after the recovery, until all hosts are restarted.")
+            }
+            Self::AfterRecovery => (Wrong, "This failed after the time for recovery had passed."),
+            Self::Race => (Wrong, "No request failed. Only the order of concurrent work changed."),
+            Self::MustPass => (Wrong, "Without `allow-failure`, each execution must pass."),
+            Self::Open => {
+                (Review, "No failed request explains this. A sweep examines such failures.")
+            }
+            Self::AnswerDuringFault => (
+                Review,
+                "The case got an answer during the fault. Is that an honest error, or a wrong \
+                 answer?",
+            ),
+            Self::InVain => (
+                Review,
+                "No request failed, and waiting for the recovery does not help. Is work lost, or \
+                 is that an honest error?",
+            ),
+            Self::Continued => (
+                Review,
+                "The case went on after a failed request, and failed later. Was an error \
+                 swallowed?",
+            ),
+            Self::Hangs => {
+                (Review, "The test still waited long after the fault. Is a timeout missing?")
+            }
+            Self::MaybeLeftovers => (
+                Review,
+                "A fault had disturbed an earlier case. Are these its leftovers, or is data \
+                 damaged?",
+            ),
+            Self::TimeSensitive => (
+                Review,
+                "The case depends on time, so it can't wait for the recovery. Is its result only \
+                 late?",
+            ),
+            Self::Flaky => (Review, "With this seed, the case also fails without any fault."),
+            Self::NoMessage => (
+                Review,
+                "The runner gave no message, so an honest error looks like a wrong answer. If it \
+                 reruns failed cases, turn that off.",
+            ),
+            Self::Unconfirmed => (Review, "No experiment can decide this."),
+            Self::Overlap => (
+                Review,
+                "No fault is needed. Is that a race, or do the executions share their fixtures?",
+            ),
+            Self::Accepted => (Accepted, "This failure is accepted."),
+            Self::FailedRequest => (Interrupted, "The case ended at a request that failed."),
+            Self::Late => (Interrupted, "The case passes if it waits for the recovery."),
+            Self::Delayed => (Interrupted, "The case also fails like this if it is only delayed."),
+            Self::Leftovers => {
+                (Interrupted, "The case also fails like this if only the test was interrupted.")
+            }
+            Self::Passed => (Survived, "The case passed."),
+        }
+    }
+}
+
+/// Why an experiment is no evidence.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Flaw {
+    Diverged,
+    Missed,
+    Disturbed,
+    NoRestart,
+}
+
+impl Flaw {
+    pub(crate) fn sentence(self) -> &'static str {
+        match self {
+            Self::Diverged => {
+                "The run does not repeat: a replay differed from it before any change. \
+                 `glomers test --check-determinism` shows where."
+            }
+            Self::Missed => "An experiment does not count, because its change did not take effect.",
+            Self::NoRestart => {
+                "A restart would show whether a server is stuck, but one is `volatile`, or its \
+                 `faults` allow no kill."
+            }
+            Self::Disturbed => {
+                "An experiment does not count, because it disturbed the case that it observed."
+            }
+        }
+    }
+}
+
+/// What the judge has decided about a failure. A run's facts have its rulings, and its plan has
+/// none, so they apply to no other run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Ruling {
+    pub(crate) failure: FailureId,
+    pub(crate) reason: Reason,
+    pub(crate) flaw: Option<Flaw>,
+}
+
+/// One failure of a run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct FailureId {
+    /// The index of its execution's completion in the history.
+    pub(crate) operation: u64,
+    /// Its position among the failures of that execution.
+    pub(crate) position: usize,
+}
+
+impl Ruling {
+    pub(crate) fn apply_to(self, result: &mut CaseResult) {
+        (result.reason, result.flaw) = (self.reason, self.flaw);
+    }
+}
