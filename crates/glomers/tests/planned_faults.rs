@@ -47,6 +47,55 @@ fn a_lost_reply_is_found_shrunk_and_kept() {
     sandbox.glomers("replay regressions").expect_code(0);
 }
 
+/// A shop whose only faults are lost requests and replies.
+fn shop_with_resets(traits: &str) -> Option<Sandbox> {
+    let sandbox = shop(traits, "")?;
+    let file = std::fs::read_to_string(sandbox.path().join("shop.toml")).expect("it is written");
+    sandbox.write("shop.toml", file.replace("= 7000", "= 7000\nfaults = ['reset']"));
+    Some(sandbox)
+}
+
+#[test]
+fn a_lost_request_outlasts_the_retries_of_a_driver() {
+    let Some(sandbox) = shop_with_resets("hides-errors") else { return };
+    sandbox.glomers("sweep shop.toml --strategy points --seed 3").expect_code(1).expect_said(&[
+        "an order is lost",
+        "4 attempts lost",
+        "api-1 → store, again, lost: put",
+    ]);
+    assert_eq!(sandbox.read("faults.txt").matches("reset connection").count(), 4);
+    sandbox.glomers("keep").expect_code(0);
+    build(&sandbox, "hides-errors renamed", "", "");
+    sandbox.glomers("replay regressions").expect_code(1);
+    // This API retries for longer than its requests are lost.
+    build(&sandbox, "", "", "");
+    sandbox.glomers("replay regressions").expect_code(0);
+}
+
+#[test]
+fn no_fault_is_aimed_at_a_fixture() {
+    let Some(sandbox) = shop_with_resets("fills") else { return };
+    sweep_of(&sandbox, 4, "--strategy points").expect_code(0).expect_said(&["Tried 4 of 4"]);
+}
+
+#[test]
+fn a_report_shows_a_request_of_the_test_and_its_retry() {
+    let Some(sandbox) = shop("fills", "") else { return };
+    sandbox.write("faults.txt", "when store answers \"add\" from test reset this connection");
+    sandbox
+        .glomers("test --cluster shop.toml --seed 0 --time-limit 1 --nemesis-script faults.txt")
+        .expect_said(&["test → store, reply lost: add stock", "test → store, again: add stock"]);
+}
+
+#[test]
+fn a_suite_that_resets_its_store_does_not_overlap() {
+    for (traits, request) in [("flushes", "FLUSHDB"), ("exclusive hook", "put empty")] {
+        let Some(sandbox) = shop_with_resets(traits) else { return };
+        let ended = sweep(&sandbox, "--strategy overlap");
+        ended.expect_code(254).expect_noted(&["the test resets shared data", request]);
+    }
+}
+
 #[test]
 #[ignore = "takes long"]
 fn a_service_must_recover_from_an_outage_that_its_test_does_not_survive() {
@@ -96,10 +145,8 @@ fn the_test_runs_beside_itself() {
 #[test]
 #[ignore = "takes long"]
 fn a_bug_that_needs_a_fault_and_a_second_client_is_not_blamed_on_the_test() {
-    let Some(sandbox) = shop("remembers-one", "") else { return };
     // A kill would make the API forget the order too.
-    let file = std::fs::read_to_string(sandbox.path().join("shop.toml")).expect("it is written");
-    sandbox.write("shop.toml", file.replace("= 7000", "= 7000\nfaults = ['reset']"));
+    let Some(sandbox) = shop_with_resets("remembers-one") else { return };
     sweep(&sandbox, "").expect_code(1).expect_said(&["overcharged", "concurrent executions"]);
 }
 

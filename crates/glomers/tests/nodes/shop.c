@@ -21,6 +21,7 @@ static long api(char *order) {
         int is_blind = has("charges-twice") || (is_new && attempt == 0);
         long charges = ask("store", is_blind ? add : "put %s;", order);
         if (charges != FAILED) return charges;
+        if (has("hides-errors") && attempt == 3) return 1;
         sleep(1);
     }
     has_given_up = has("never-recovers");
@@ -37,12 +38,27 @@ static int order(FILE *orders) {
     return charges == 1;
 }
 
+// Two cases that begin with the same write. The store does not know what it means.
+static void run_cases_with_hook(FILE *orders) {
+    for (int i = 0; i < 2; i++) {
+        printf("=== RUN   Test%d\n", i), fflush(stdout);
+        insist("store", "put empty;");
+        printf("--- %s: Test%d\n", order(orders) ? "PASS" : "FAIL", i), fflush(stdout);
+    }
+}
+
 static int run(FILE *orders) {
+    if (has("flushes")) insist("store", "FLUSHDB");
+    if (has("fills")) {
+        long id = fresh_id();
+        if (insist("store", "add stock %ld;", id) != 1) return puts("too much stock"), 1;
+    }
     if (has("tickets")) {
         long ticket = insist(fresh_id() % 2 ? "api-1" : "api-2", "ticket");
         return fprintf(orders, "%ld\n", ticket) < 0;
     }
     if (has("exclusive") && !fopen("fixture", "wx")) return puts("the fixture exists"), 1;
+    if (has("hook")) return run_cases_with_hook(orders), unlink("fixture");
     if (has("renamed")) nap(200);
     int failures = 0;
     for (int i = 0; i < 3 && (failures == 0 || has("suite")); i++) failures += !order(orders);

@@ -28,6 +28,9 @@ pub struct Survey {
     /// A sentence on each cap that the probe has reached.
     #[serde(default)]
     pub(crate) caps: Vec<String>,
+    /// The data on which the effect of a fault is not judged, with the reasons.
+    #[serde(default)]
+    pub(crate) blind_spots: Vec<String>,
 }
 
 impl Survey {
@@ -73,8 +76,12 @@ pub(crate) struct Context {
     pub(crate) alone: Option<Duration>,
     /// How many earlier points are the same request in other cases.
     pub(crate) repetition: usize,
-    /// For a bare command such as `COMMIT`, the request before it.
+    /// For a commit, the request before it.
     pub(crate) after: Option<String>,
+    /// The test's request that the sender is answering, if all occurrences have the same one.
+    pub(crate) within: Option<String>,
+    /// The index of an occurrence that causes a sync.
+    pub(crate) writing_occurrence: Option<usize>,
     /// Whether it belongs to a handshake, or to a fixture that all cases have.
     pub(crate) is_routine: bool,
     /// How long its receiver is silent before the reply, and its sender after it.
@@ -96,7 +103,7 @@ pub(crate) enum PointKind {
 pub enum TestRule {
     /// An execution may fail at a request that a fault breaks, but one must pass after recovery.
     Lenient,
-    /// The test is known not to retry a lost request.
+    /// The test is known not to retry a lost request, or its retries are lost too.
     Fragile,
     /// The test is known to print TAP without a plan.
     Unplanned,
@@ -128,6 +135,8 @@ pub enum TestRule {
     Ruled(CaseResult),
     /// From the first time on, the test and its clocks stand still for the second time.
     Held(Duration, Duration),
+    /// Its clocks keep running meanwhile.
+    ClocksRun,
     /// The test's write with this index is lost.
     LosesWrite(u64),
     /// So are all its later writes, until the execution ends.
@@ -136,6 +145,10 @@ pub enum TestRule {
     CutOff(Duration),
     /// An execution has this timeout instead of the file's.
     Timeout(Duration),
+    /// At this time, the key `state` reads the data of this host.
+    ReadsState(Duration, NodeId),
+    /// The run stops at this time, even during an execution.
+    EndsAt(Duration),
 }
 
 impl TestRule {

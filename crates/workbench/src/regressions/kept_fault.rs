@@ -10,6 +10,7 @@ use std::time::Duration;
 use glomers_protocol::NodeId;
 
 use crate::executor::{ExecuteError, Executor};
+use crate::plan::cluster_file::TEST;
 use crate::plan::service::{PointKind, TestRule};
 use crate::plan::suite::aliases;
 use crate::plan::{Plan, PlannedHost};
@@ -17,7 +18,7 @@ use crate::run::CheckedPlan;
 use crate::run::account::Account;
 use crate::run::nemeses::script::{self, Start, Statement, Trigger, TriggerEvent};
 use crate::run::replay::Replay;
-use crate::run::requests::Entry;
+use crate::run::requests::{Entry, Selector};
 use crate::search::judge::Run;
 use crate::search::points::role;
 use crate::search::sweep::probe::profile::{TestProfile, expectations};
@@ -78,6 +79,9 @@ impl KeptFault {
         executor: &Executor<'_>,
     ) -> Result<Targets, ExecuteError> {
         let mut plan = profile.applied_to(self.plan.clone());
+        if self.trigger.with_retries && self.trigger.node.as_str() == TEST {
+            plan.test_rules.insert(TestRule::Fragile);
+        }
         let names = || profile.cases.iter().flat_map(|case| aliases(case));
         let missing_case = self.case().filter(|case| !names().any(|name| name == *case)).cloned();
         if missing_case.is_some() {
@@ -148,23 +152,23 @@ impl KeptFault {
 
     fn has_kept_words(&self, entry: &Entry) -> bool {
         match &self.trigger.event {
-            TriggerEvent::Request { words, .. } => entry.has_words(words),
+            TriggerEvent::Request { selector, .. } => entry.matches(selector),
             _ => true,
         }
     }
 
     /// A trigger for the first entry like this one. `None` if the kept one waits for another kind.
     fn trigger_like(&self, entry: &Entry) -> Option<Trigger> {
-        let Entry { src, dest, is_reply, name: words, .. } = entry.clone();
+        let Entry { src, dest, is_reply, name, .. } = entry.clone();
         let (node, event) = match (&self.trigger.event, entry.kind == PointKind::Sync) {
             (TriggerEvent::Sync, true) => (dest, TriggerEvent::Sync),
             (TriggerEvent::Request { is_reply: kept, .. }, false) if *kept == is_reply => {
                 let (node, peer) = if is_reply { (dest, src) } else { (src, dest) };
-                (node, TriggerEvent::Request { is_reply, words, peer })
+                (node, TriggerEvent::Request { is_reply, selector: Selector::Point(name), peer })
             }
             _ => return None,
         };
-        Some(Trigger { node, event, count: 1 })
+        Some(Trigger { node, event, count: 1, with_retries: self.trigger.with_retries })
     }
 
     /// The plan with the fault at the last of these entries, which are the start of a run.

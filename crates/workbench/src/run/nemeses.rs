@@ -66,6 +66,7 @@ pub(crate) use self::stall::stalling;
 use super::CheckedPlan;
 use super::account::{InjectedFault, Omission};
 use super::cluster::{Cluster, NodeKind};
+use super::requests::Decoder;
 use crate::plan::episodes::Outcome;
 use crate::plan::settings::{Setting, Settings};
 use crate::plan::span::Span;
@@ -242,12 +243,17 @@ struct Recorded {
 impl Nemesis {
     /// The faults of a plan: random ones, each with its own stream of the seed, and those of its
     /// script.
-    pub(crate) fn new(plan: &CheckedPlan, world: &mut World, nodes: NodeKind) -> Self {
+    pub(crate) fn new(
+        plan: &CheckedPlan,
+        world: &mut World,
+        nodes: NodeKind,
+        decoder: &Decoder,
+    ) -> Self {
         let schedules = definitions()
             .filter(|definition| plan.has_fault(definition.name))
             .filter_map(|definition| Schedule::new(definition, plan, world, nodes))
             .collect();
-        let script = ScriptRun::start(plan.faults().to_vec(), world);
+        let script = ScriptRun::start(plan.faults().to_vec(), world, decoder);
         let ends_script = plan.has(Behavior::LIVENESS_ENDS_SCRIPT) && plan.operations.is_none();
         let calm_at = (!plan.liveness.is_zero())
             .then(|| Time::ZERO + plan.time_limit.saturating_sub(plan.liveness));

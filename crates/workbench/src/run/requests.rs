@@ -1,20 +1,27 @@
-//! The requests in the traffic between hosts, in a protocol that is not known.
+//! The requests in the traffic between hosts, in any protocol.
 //!
 //! A request is a datagram, or a write by the side that opened a connection. Its reply is the next
-//! write by the other side. Sweeps tell requests apart by their [`name`]. Scripts may also use the
-//! *shape*: the first words without punctuation and digits, or else the size.
+//! write by the other side. Sweeps tell requests apart by their [`name`], for which the `decoder`
+//! may need earlier traffic. Scripts may also use the [`FirstWords`] of a write.
 
+mod decoder;
 mod log;
 pub(crate) mod name;
+mod retries;
+pub(super) mod status;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
-use glomers_world::internal::surroundings;
-use glomers_world::{Side, World};
+use glomers_world::World;
+use glomers_world::internal::{Payload, Secrets, surroundings};
 
+pub(crate) use self::decoder::{Content, Decoder};
+pub(crate) use self::log::Exchange;
 pub(super) use self::log::RequestLog;
+pub(crate) use self::retries::{RETRY_WINDOW, Retries};
+pub(crate) use self::status::Status;
 use crate::plan::service::PointKind;
 
 const SHAPE_BYTES: usize = 512;
@@ -41,7 +48,26 @@ pub(crate) struct Entry {
     pub(crate) connection: Option<u64>,
     /// It ends before any credential, so reports may have it.
     pub(crate) name: String,
+    pub(crate) content: Content,
+    first_words: FirstWords,
+}
+
+/// What a write begins with. Released scripts count the requests that have such words, so these
+/// must never change.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+struct FirstWords {
+    /// The name that the write has without any decoding.
+    name: String,
+    /// Its first words without punctuation and digits, or else its size.
     shape: String,
+}
+
+/// How a script selects requests.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Selector {
+    /// By the beginning of their name, as a sweep does.
+    Point(String),
+    FirstWords(String),
 }
 
 impl Entry {
@@ -50,53 +76,99 @@ impl Entry {
         if self.is_reply { &self.dest } else { &self.src }
     }
 
-    /// Whether its name or its shape begins with these words.
-    pub(crate) fn has_words(&self, words: &str) -> bool {
-        name::begins_with(&self.name, words) || name::begins_with(&self.shape, words)
+    /// Whether its name begins with these words.
+    pub(crate) fn has_name(&self, words: &str) -> bool {
+        name::begins_with(&self.name, words)
+    }
+
+    pub(crate) fn matches(&self, selector: &Selector) -> bool {
+        let FirstWords { name, shape } = &self.first_words;
+        match selector {
+            Selector::Point(words) => self.has_name(words),
+            Selector::FirstWords(words) => {
+                name::begins_with(name, words) || name::begins_with(shape, words)
+            }
+        }
+    }
+
+    /// The shortest [`Selector::FirstWords`] that it matches.
+    pub(crate) fn first_word(&self) -> Option<&str> {
+        self.first_words.name.split_whitespace().next()
     }
 }
 
-/// Reports each request and reply from now on, when it is sent.
-pub(super) fn watch(world: &mut World, mut see: impl FnMut(&Entry) + 'static) {
-    let (start, mut latest) = (world.now(), BTreeMap::<u64, Entry>::new());
-    let secrets = surroundings(world).secrets.clone();
-    world.watch_payloads(move |payload| {
-        let at = payload.time.since(start);
-        let request = |kind| {
-            let (src, dest) = (payload.src.clone(), payload.dest.clone());
-            let (head, bytes) =
-                (&payload.data[..payload.data.len().min(SHAPE_BYTES)], payload.data.len());
-            let (name, shape) = (name::of(payload.data, &secrets), shape(head, bytes));
-            let connection = payload.connection.map(|(number, _)| number);
-            Entry { at, kind, is_reply: false, src, dest, connection, name, shape }
-        };
-        match payload.connection {
-            None => see(&request(PointKind::Datagram)),
-            Some((number, Side::Acceptor)) => {
-                if let Some(last) = latest.get_mut(&number).filter(|last| !last.is_reply) {
-                    (last.at, last.is_reply) = (at, true);
-                    see(last);
-                }
-            }
-            // The body of a request may have a write of its own. In TLS, the first write may be the
-            // end of the handshake, which is the same for all requests.
-            Some((number, _))
-                if latest.get(&number).is_some_and(|head| head.at == at && !head.is_reply)
-                    && !is_encrypted(payload.data) => {}
-            Some((number, _)) => {
-                let mut request = request(PointKind::Request);
-                if let Some(last) = latest.get(&number).filter(|_| request.name == name::EXECUTE) {
-                    let statement = last.name.trim_start_matches(name::EXECUTE).trim_start();
-                    request.name = format!("{} {statement}", name::EXECUTE).trim_end().to_owned();
-                }
-                see(&request);
-                latest.insert(number, request);
-                if latest.len() > MAX_ENTRIES {
-                    latest.pop_first();
-                }
-            }
+impl FirstWords {
+    /// `previous` is the last request on the same connection.
+    fn of(data: &[u8], previous: Option<&Entry>, secrets: &Secrets) -> Self {
+        let mut name = name::of(data, secrets);
+        if let Some(Entry { first_words, .. }) = previous.filter(|_| name == name::EXECUTE) {
+            let statement = first_words.name.trim_start_matches(name::EXECUTE).trim_start();
+            name = format!("{name} {statement}").trim_end().to_owned();
         }
+        Self { name, shape: shape(&data[..data.len().min(SHAPE_BYTES)], data.len()) }
+    }
+}
+
+/// Reports each request and reply from now on, when it is sent. `decoder` has read earlier ones.
+pub(super) fn watch(world: &mut World, decoder: &Decoder, mut see: impl FnMut(&Entry) + 'static) {
+    let (start, secrets) = (world.now(), surroundings(world).secrets.clone());
+    let mut tracker = Tracker { decoder: decoder.clone(), secrets, latest: BTreeMap::new() };
+    world.watch_payloads(move |payload| {
+        tracker.read(payload.time.since(start), payload).iter().for_each(&mut see);
     });
+}
+
+/// Turns writes into requests and replies.
+#[derive(Default)]
+pub(crate) struct Tracker {
+    decoder: Decoder,
+    secrets: Secrets,
+    /// The last entry of each connection.
+    latest: BTreeMap<u64, Entry>,
+}
+
+impl Tracker {
+    /// The last request on a connection, or its reply.
+    pub(crate) fn latest(&self, connection: u64) -> Option<&Entry> {
+        self.latest.get(&connection)
+    }
+
+    /// `None` if the write only continues a request or a reply.
+    pub(crate) fn read(&mut self, at: Duration, payload: &Payload<'_>) -> Option<Entry> {
+        let (connection, data) = (payload.connection.map(|(number, _)| number), payload.data);
+        let mut last = connection.and_then(|number| self.latest.get_mut(&number));
+        let Some((name, content)) = self.decoder.read(payload, &self.secrets) else {
+            let request = last.filter(|last| !last.is_reply)?;
+            (request.at, request.is_reply) = (at, true);
+            request.content.is_preparation |= decoder::is_unknown_script(data);
+            return Some(request.clone());
+        };
+        // The body of a request may have a write of its own. In TLS, the first write may be the end
+        // of the handshake, which is the same for all requests.
+        if let Some(head) = last.take_if(|it| it.at == at && !it.is_reply && !is_encrypted(data)) {
+            return (head.content.is_preparation && !content.is_preparation).then(|| {
+                (head.name, head.content) = (name, content);
+                // The first write has already been counted under its first words.
+                Entry { first_words: FirstWords::default(), ..head.clone() }
+            });
+        }
+        let request = Entry {
+            at,
+            kind: if connection.is_some() { PointKind::Request } else { PointKind::Datagram },
+            is_reply: false,
+            src: payload.src.clone(),
+            dest: payload.dest.clone(),
+            connection,
+            name,
+            content,
+            first_words: FirstWords::of(data, last.as_deref(), &self.secrets),
+        };
+        self.latest.extend(connection.map(|number| (number, request.clone())));
+        if self.latest.len() > MAX_ENTRIES {
+            self.latest.pop_first();
+        }
+        Some(request)
+    }
 }
 
 /// Whether a write begins with a record of TLS.
@@ -136,19 +208,4 @@ fn shape(data: &[u8], bytes: usize) -> String {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_shape_has_neither_identifiers_nor_lengths() {
-        for (data, expected) in [
-            (&b"PUT /users/17/cafe-12ab HTTP/1.1\r\nHost: api\r\n"[..], "PUT users HTTP Host"),
-            (b"*2\r\n$7\r\nHGETALL\r\n$9\r\nrq:job:4f\r\n", "HGETALL rq job"),
-            (b"Q\0\0\0xinsert into wallets values ('a')", "insert into wallets values"),
-            (b"\x17\x03\x03\0\x0cby pure luck", "16-31B 17B"),
-            (b"1234\n", "0-15B 5B"),
-        ] {
-            assert_eq!(shape(data, data.len()), expected);
-        }
-    }
-}
+mod tests;

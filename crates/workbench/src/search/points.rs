@@ -6,6 +6,7 @@ use std::time::Duration;
 use glomers_protocol::NodeId;
 
 use crate::plan::PlannedHost;
+use crate::plan::cluster_file::TEST;
 use crate::plan::service::{Context, Point, PointKind};
 use crate::run::requests::{Entry, name};
 use crate::run::test_host::CaseRun;
@@ -59,12 +60,17 @@ pub(super) fn points(
     let (mut connections, mut seen) = (BTreeMap::<_, (usize, String)>::new(), BTreeMap::new());
     let first_end =
         cases.iter().find(|case| case.execution.index > 0).map(|case| case.execution.start);
-    for (index, entry) in entries.iter().enumerate().filter(|(_, entry)| !entry.is_reply) {
+    let executed = Vec::from_iter((0..entries.len()).filter(|&index| is_executed(entries, index)));
+    let writes = executed.iter().filter(|&&index| causes_sync(entries, index));
+    let writes = BTreeSet::from_iter(writes.map(|&index| words_of(&entries[index])));
+    let enclosing = enclosing_requests(entries);
+    for index in executed {
+        let (entry, within) = (&entries[index], enclosing[index].map(&words_of));
         let (words, mut context, mut position) = (words_of(entry), Context::default(), usize::MAX);
         if entry.kind == PointKind::Request {
             let (count, previous) = connections.entry(entry.connection).or_default();
             let previous = std::mem::replace(previous, words.clone());
-            let is_commit = !words.contains(' ') && exchange(entries, index).any(is_sync);
+            let is_commit = is_commit(&words) && causes_sync(entries, index);
             context.after = Some(previous).filter(|it| is_commit && it.contains(' '));
             (position, *count) = (*count, *count + 1);
         }
@@ -72,7 +78,10 @@ pub(super) fn points(
         let case = candidates.clone().min_by_key(|case| case.is_shared);
         context.case = case.filter(|it| it.is_named() && !it.is_shared).map(|it| it.name.clone());
         let roles = (role(hosts, &entry.src), role(hosts, &entry.dest));
-        let request = (entry.kind, roles, words.clone(), context.after.clone());
+        // Each route has its own code for the error of a write.
+        let route = within.clone().filter(|_| !is_sync(entry) && writes.contains(&words));
+        let request = (entry.kind, roles, words.clone(), context.after.clone(), route);
+        context.within.clone_from(&within);
         let is_later =
             first_end.is_some_and(|end| end <= entry.at) || case.is_none() && !cases.is_empty();
         let earlier = *seen.entry(request.clone()).and_modify(|count| *count += 1).or_insert(0);
@@ -87,24 +96,34 @@ pub(super) fn points(
             groups.push(Group { words, context, indices: Vec::new(), last_position: 0 });
             groups.len() - 1
         });
-        groups[group].indices.push(index);
-        groups[group].last_position = groups[group].last_position.max(position);
+        groups[group].add(index, position, within.as_deref());
     }
     let mut repetitions = BTreeMap::new();
     for ((request, _), group) in &known {
         repetitions.entry(request).or_insert_with(Vec::new).push(*group);
     }
+    choose(entries, groups, repetitions.into_values(), |it| connections[&it.connection].0)
+}
+
+/// The points of a few cases for each request. `repetitions` has the indices of each request's
+/// groups, and `requests_beside` counts the requests on the connection of an entry.
+fn choose(
+    entries: &[Entry],
+    mut groups: Vec<Group>,
+    repetitions: impl Iterator<Item = Vec<usize>>,
+    requests_beside: impl Fn(&Entry) -> usize,
+) -> Vec<Point> {
     let mut chosen = Vec::new();
     let case_count =
         BTreeSet::from_iter(groups.iter().filter_map(|it| it.context.case.as_ref())).len();
-    for mut same in repetitions.into_values() {
+    for mut same in repetitions {
         same.sort_unstable();
         let is_fixture = case_count > MAX_CASES && same.len() >= case_count;
         let is_handshake = same.iter().all(|&group| {
             let Group { last_position, indices, .. } = &groups[group];
             *last_position < HANDSHAKE_REQUESTS
-                && connections[&entries[indices[0]].connection].0 > HANDSHAKE_REQUESTS
-                && !exchange(entries, indices[0]).any(is_sync)
+                && requests_beside(&entries[indices[0]]) > HANDSHAKE_REQUESTS
+                && !causes_sync(entries, indices[0])
         });
         for (repetition, &group) in same.iter().step_by(same.len().div_ceil(MAX_CASES)).enumerate()
         {
@@ -136,14 +155,22 @@ struct Group {
 }
 
 impl Group {
-    fn to_point(&self, entries: &[Entry]) -> Point {
+    fn add(&mut self, index: usize, position: usize, within: Option<&str>) {
+        self.indices.push(index);
+        self.last_position = self.last_position.max(position);
+        self.context.within.take_if(|known| Some(known.as_str()) != within);
+    }
+
+    /// Some of its entries, each with the count of its trigger and its index. If any causes a sync,
+    /// the middle one of those is included, and its position is returned too.
+    fn sample(&self, entries: &[Entry]) -> (Vec<(u64, usize)>, Option<usize>) {
         let Entry { kind, src, dest, .. } = entries[self.indices[0]].clone();
         // A trigger counts all syncs of a host, and all requests that begin with its words.
         let is_counted = |it: &Entry| {
             it.kind == kind
                 && !it.is_reply
                 && it.dest == dest
-                && (is_sync(it) || it.src == src && it.has_words(&self.words))
+                && (is_sync(it) || it.src == src && it.has_name(&self.words))
         };
         let counted =
             (0..=self.indices[self.indices.len() - 1]).filter(|&it| is_counted(&entries[it]));
@@ -151,9 +178,18 @@ impl Group {
             .zip(counted)
             .filter(|(_, index)| self.indices.binary_search(index).is_ok())
             .collect();
-        let own: Vec<_> =
-            own.iter().copied().step_by(own.len().div_ceil(MAX_OCCURRENCES)).collect();
-        let middle = own[(own.len() - 1) / 2].1;
+        let writes = Vec::from_iter(own.iter().filter(|(_, index)| causes_sync(entries, *index)));
+        let write = writes.get(writes.len().saturating_sub(1) / 2).copied();
+        let spread = own.iter().step_by(own.len().div_ceil(MAX_OCCURRENCES));
+        let sample = BTreeSet::from_iter(spread.chain(write).copied());
+        let position = sample.iter().position(|it| Some(it) == write);
+        (sample.into_iter().collect(), position)
+    }
+
+    fn to_point(&self, entries: &[Entry]) -> Point {
+        let Entry { kind, src, dest, .. } = entries[self.indices[0]].clone();
+        let (own, writing_occurrence) = self.sample(entries);
+        let middle = own[writing_occurrence.unwrap_or((own.len() - 1) / 2)].1;
         let reply = (middle..)
             .zip(&entries[middle..])
             .skip(1)
@@ -169,13 +205,13 @@ impl Group {
         Point {
             occurrences: own.iter().map(|&(count, index)| (count, entries[index].at)).collect(),
             is_answered: reply.is_some(),
-            causes_sync: reply.is_some()
-                && own.iter().any(|&(_, index)| exchange(entries, index).any(is_sync)),
+            causes_sync: reply.is_some() && writing_occurrence.is_some(),
             after_kill_of: None,
             context: Context {
                 silences: reply
                     .map(|it| [silence(middle, &dest), silence(it, &src)])
                     .unwrap_or_default(),
+                writing_occurrence,
                 ..self.context.clone()
             },
             words: self.words.clone(),
@@ -186,6 +222,45 @@ impl Group {
     }
 }
 
+/// For each entry, the reply to the one request of the test that its sender is answering.
+fn enclosing_requests(entries: &[Entry]) -> Vec<Option<&Entry>> {
+    let (mut open, mut enclosing) = (BTreeMap::<_, &Entry>::new(), vec![None; entries.len()]);
+    // Going backward leaves out the requests that are never answered.
+    for (index, entry) in entries.iter().enumerate().rev() {
+        if entry.src.as_str() != TEST {
+            let mut served = open.values().copied().filter(|reply| reply.dest == entry.src);
+            enclosing[index] = served.next().filter(|first| served.all(|it| it.name == first.name));
+        } else if entry.is_reply {
+            open.insert(entry.connection, entry);
+        } else if !is_sync(entry) {
+            open.remove(&entry.connection);
+        }
+    }
+    enclosing
+}
+
+/// Whether an entry is a sync, or a request that does more than prepare another one.
+fn is_executed(entries: &[Entry], index: usize) -> bool {
+    let entry = &entries[index];
+    let is_refused = |end: &Entry| end.is_reply && end.content.is_preparation;
+    is_sync(entry)
+        || !entry.is_reply
+            && !entry.content.is_preparation
+            && !exchange(entries, index).last().is_some_and(is_refused)
+}
+
+/// Whether a request with this name ends a transaction, and so does not say what it writes.
+pub(super) fn is_commit(name: &str) -> bool {
+    ["COMMIT", "END", "EXEC"].iter().any(|it| name::begins_with(&name.to_ascii_uppercase(), it))
+}
+
+/// Whether an entry is a request before whose reply its receiver syncs, or a host that it calls.
+pub(super) fn causes_sync(entries: &[Entry], index: usize) -> bool {
+    let request = &entries[index];
+    let is_caused = |it: &Entry| it.connection == request.connection || it.src == request.dest;
+    !is_sync(request) && exchange(entries, index).iter().any(|it| is_sync(it) && is_caused(it))
+}
+
 fn is_sync(entry: &Entry) -> bool {
     entry.kind == PointKind::Sync
 }
@@ -194,14 +269,12 @@ fn ends_exchange(request: &Entry, later: &Entry) -> bool {
     !is_sync(later) && later.connection == request.connection
 }
 
-/// What happens between a request and its reply, on any host, as far as the request may cause it.
-fn exchange(entries: &[Entry], index: usize) -> impl Iterator<Item = &Entry> {
+/// The entries after a request, up to and including the next one on its connection.
+fn exchange(entries: &[Entry], index: usize) -> &[Entry] {
     const MAX_LENGTH: usize = 200;
     let (request, later) = (&entries[index], &entries[index + 1..]);
-    let length = later.iter().take(MAX_LENGTH).position(|it| ends_exchange(request, it));
-    later[..length.unwrap_or(0)]
-        .iter()
-        .filter(|it| it.connection == request.connection || it.src == request.dest)
+    let end = later.iter().take(MAX_LENGTH).position(|it| ends_exchange(request, it));
+    end.map_or(&[], |end| &later[..=end])
 }
 
 /// Whether `other` is between the same roles, and begins with the same words.

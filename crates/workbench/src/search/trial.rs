@@ -6,11 +6,14 @@ use std::time::Duration;
 use glomers_protocol::NodeId;
 
 use super::points::{covers, points};
-use crate::plan::service::{Point, PointKind, TestRule};
+use crate::plan::cases::CaseVerdict;
+use crate::plan::cluster_file::TEST;
+use crate::plan::service::{Context, Point, PointKind, TestRule};
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, Load, OperatorCommand, Plan, PlannedHost, PlannedOperation};
+use crate::run::account::{Account, Omission};
 use crate::run::nemeses::OPERATOR;
-use crate::run::requests::Entry;
+use crate::run::requests::{Entry, RETRY_WINDOW};
 use crate::workloads::test_program::execution;
 
 /// How long a host is down, unless the trial is an outage. Random faults last up to twice as long.
@@ -35,6 +38,8 @@ pub(super) struct Trial {
     pub(super) occurrence: usize,
     /// How long an execution takes without faults.
     pub(super) duration: Duration,
+    /// Whether the retries of a lost request are lost too.
+    pub(super) loses_retries: bool,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -93,9 +98,10 @@ impl Outage {
 impl Trial {
     pub(super) fn new(action: Action, point: Option<&Point>, duration: Duration) -> Self {
         // In the middle of the test, there is data to lose and work left to do.
-        let occurrence = point.map_or(0, |point| (point.occurrences.len() - 1) / 2);
+        let middle = point.map_or(0, |point| (point.occurrences.len() - 1) / 2);
+        let occurrence = point.and_then(|it| it.context.writing_occurrence).unwrap_or(middle);
         let duration = point.and_then(|point| point.context.alone).unwrap_or(duration);
-        Self { action, point: point.cloned(), occurrence, duration }
+        Self { action, point: point.cloned(), occurrence, duration, loses_retries: false }
     }
 
     /// The host that loses power, if one does.
@@ -127,8 +133,7 @@ impl Trial {
             (plan.concurrency, plan.time_limit) = (count, 2 * self.duration + SLACK);
             return plan;
         }
-        let first_kill = self.point.as_ref().and_then(|point| point.after_kill_of.as_ref());
-        let first_kill = first_kill.map(|host| kill_midway(host, self.duration));
+        let first_kill = self.first_kill().map(|host| kill_midway(host, self.duration));
         let expected = self.aim().map_or(self.duration, |(_, at)| at);
         // A request of the second execution may differ from all of the first.
         let is_late = self.point.is_some() && expected >= self.duration && first_kill.is_none();
@@ -143,6 +148,7 @@ impl Trial {
                 Action::Outage { lasts, .. } => lasts,
                 Action::LateReply => MAX_LATENESS,
                 Action::Deploy => GRACE_PERIOD,
+                Action::LoseRequest if self.loses_retries => RETRY_WINDOW,
                 _ => self.delay() + DOWNTIME,
             };
         if let Action::Outage { kind: Outage::Busy(count), lasts, .. } = self.action {
@@ -157,24 +163,64 @@ impl Trial {
         }
         plan.test_rules.insert(TestRule::EndsEarly);
         plan.test_rules.extend(self.outage().map(|_| TestRule::Outage));
+        if self.loses_retries && self.point.as_ref().is_some_and(|it| it.src.as_str() == TEST) {
+            plan.test_rules.insert(TestRule::Fragile);
+        }
         plan
     }
 
     /// Aims at an occurrence of the point among these requests, which may be on other hosts.
     pub(super) fn aim_again(&mut self, hosts: &[PlannedHost], requests: &[Entry]) -> Option<()> {
         let old = self.point.as_mut()?;
+        let Context { after, within, .. } = &old.context;
         let words = |entry: &Entry| {
-            if entry.has_words(&old.words) { old.words.clone() } else { entry.name.clone() }
+            let mut known = [&old.words].into_iter().chain(after).chain(within);
+            known.find(|words| entry.has_name(words)).unwrap_or(&entry.name).clone()
         };
         let points = points(hosts, requests, &[], words);
-        match points.into_iter().find(|new| covers(hosts, old, new)) {
-            Some(new) => {
-                (old.src, old.dest, old.occurrences, self.occurrence) =
-                    (new.src, new.dest, new.occurrences, 0);
+        let candidates = points.into_iter().filter(|new| covers(hosts, old, new));
+        let distance = |new: &Point| (new.context.after != *after, new.context.within != *within);
+        match candidates.min_by_key(distance) {
+            Some(Point { src, dest, occurrences, context, .. }) => {
+                (old.src, old.dest, old.occurrences) = (src, dest, occurrences);
+                (old.context.after, old.context.within) = (context.after, context.within);
+                self.occurrence = context.writing_occurrence.unwrap_or(0);
             }
             None => self.point = self.outage().map(|_| None)?,
         }
         Some(())
+    }
+
+    /// Describes what its run has injected. Faults after the last failure that counts are left out.
+    pub(super) fn describe(&self, account: &Account) -> String {
+        let failures = account.test.failures();
+        let counted = failures.filter(|it| it.result.reason.verdict() < CaseVerdict::Interrupted);
+        let end = counted.map(|it| account.ready + it.at).max().unwrap_or(Duration::MAX);
+        let begun = account.faults.iter().filter(|fault| fault.start <= end).count();
+        let own = begun.saturating_sub(self.first_kill().iter().len());
+        let mut actual = self.clone();
+        if let Action::Outage { kind, lasts, .. } = &mut actual.action {
+            (*kind, *lasts) = match (*kind, own, &account.omissions[..]) {
+                (Outage::Flap, 1, _) => (Outage::Kill, DOWNTIME),
+                (Outage::Flap, ..) => (*kind, Duration::from_secs((own * FLAP_PERIOD_S) as u64)),
+                (.., [(_, Omission::CutShort(lasted))]) => (*kind, *lasted),
+                _ => (*kind, *lasts),
+            };
+        }
+        match (own, &self.action) {
+            (_, Action::Overlap(_) | Action::Command { .. }) => self.to_string(),
+            (0, _) => match self.first_kill().filter(|_| begun > 0) {
+                Some(host) => format!("only a kill of {host} (planned: {self})"),
+                None => format!("no fault (planned: {self})"),
+            },
+            (2.., Action::LoseRequest) => format!("{self} ({own} attempts lost)"),
+            _ => actual.to_string(),
+        }
+    }
+
+    /// The host that has to be killed for the point to occur.
+    fn first_kill(&self) -> Option<&NodeId> {
+        self.point.as_ref()?.after_kill_of.as_ref()
     }
 
     fn aim(&self) -> Option<(u64, Duration)> {
@@ -207,11 +253,12 @@ impl Trial {
                 | Action::CutPower
                 | Action::KillWaiting { is_after_reply: true, .. },
             ) => {
-                format!("{dest} answers {words:?} from {src}")
+                format!("{dest} answers point {words:?} from {src}")
             }
-            _ => format!("{src} requests {words:?} from {dest}"),
+            _ => format!("{src} requests point {words:?} from {dest}"),
         };
-        format!("when {trigger} {count} times after {}", Span(delay))
+        let retries = if self.loses_retries { " with retries" } else { "" };
+        format!("when {trigger} {count} times{retries} after {}", Span(delay))
     }
 
     fn flaps(&self, hosts: &[NodeId], lasts: Duration) -> String {
@@ -336,7 +383,10 @@ impl fmt::Display for Point {
             .after
             .iter()
             .try_for_each(|request| write!(formatter, " after {request:?}"))?;
-        self.after_kill_of.iter().try_for_each(|host| write!(formatter, " after a kill of {host}"))
+        self.after_kill_of
+            .iter()
+            .try_for_each(|host| write!(formatter, " after a kill of {host}"))?;
+        self.context.within.iter().try_for_each(|request| write!(formatter, ", in {request}"))
     }
 }
 
@@ -359,3 +409,6 @@ impl fmt::Display for Outage {
         })
     }
 }
+
+#[cfg(test)]
+mod tests;

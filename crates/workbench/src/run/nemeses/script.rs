@@ -35,7 +35,7 @@ use super::rules::NthMessage;
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, Plan};
 use crate::run::cluster::DiskFault;
-use crate::run::requests::Entry;
+use crate::run::requests::{Entry, Selector};
 
 /// A one-line description of scripts.
 pub const DOC: &str = "a file that lists faults and their times, for --nemesis-script FILE";
@@ -61,8 +61,14 @@ Start
   when api requests "insert into" from db
   when db answers "insert into" from api
                               the same for a request over TCP or UDP, or for
-                              its reply, while that is in flight. Name it as a
-                              sweep does, such as "PUT /users/*".
+                              its reply, while that is in flight. Give its
+                              first words, such as "PUT /users/*".
+  when api requests point "UPDATE accounts" from db
+                              the same by the name that a sweep reports, which
+                              also selects prepared statements and scripts
+  when api requests "SADD" from db with retries
+                              fire again at each retry of that request, up to
+                              10 times within 20 s
 Duration
   for TIME                    without this, the fault lasts until `heal` or the
                               time limit
@@ -205,6 +211,8 @@ pub(crate) struct Trigger {
     pub(crate) event: TriggerEvent,
     /// Which matching event triggers the statement, counted from 1.
     pub(crate) count: u64,
+    /// Whether each retry of that request triggers the statement again.
+    pub(crate) with_retries: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -213,8 +221,8 @@ pub(crate) enum TriggerEvent {
     Message(MessageEnd, String),
     /// The node logs a line that contains this text.
     Log(String),
-    /// The node sends `peer` a request whose shape begins with these words, or replies to one.
-    Request { is_reply: bool, words: String, peer: NodeId },
+    /// The node sends `peer` such a request, or replies to one.
+    Request { is_reply: bool, selector: Selector, peer: NodeId },
     /// The node begins a sync.
     Sync,
 }
@@ -222,9 +230,9 @@ pub(crate) enum TriggerEvent {
 impl TriggerEvent {
     /// Whether it is this request or reply, if the trigger's node has sent that.
     pub(crate) fn is_request(&self, entry: &Entry) -> bool {
-        let Self::Request { is_reply, words, peer } = self else { return false };
+        let Self::Request { is_reply, selector, peer } = self else { return false };
         let receiver = if entry.is_reply { &entry.src } else { &entry.dest };
-        (*is_reply, peer) == (entry.is_reply, receiver) && entry.has_words(words)
+        (*is_reply, peer) == (entry.is_reply, receiver) && entry.matches(selector)
     }
 }
 
@@ -251,10 +259,13 @@ impl fmt::Display for Statement {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.start {
             Start::At(time) => write!(formatter, "at {}", Span(*time))?,
-            Start::When { trigger: Trigger { node, event, count }, after } => {
+            Start::When { trigger: Trigger { node, event, count, with_retries }, after } => {
                 write!(formatter, "when {node} {event}")?;
                 if *count > 1 {
                     write!(formatter, " {count} times")?;
+                }
+                if *with_retries {
+                    formatter.write_str(" with retries")?;
                 }
                 if !after.is_zero() {
                     write!(formatter, " after {}", Span(*after))?;
@@ -277,9 +288,13 @@ impl fmt::Display for TriggerEvent {
             Self::Message(MessageEnd::Sent, kind) => write!(formatter, "sends {kind}"),
             Self::Message(MessageEnd::Delivered, kind) => write!(formatter, "receives {kind}"),
             Self::Log(text) => write!(formatter, "logs {}", serde_json::Value::from(text.as_str())),
-            Self::Request { is_reply, words, peer } => {
+            Self::Request { is_reply, selector, peer } => {
                 let verb = if *is_reply { "answers" } else { "requests" };
-                write!(formatter, "{verb} {} from {peer}", serde_json::Value::from(words.as_str()))
+                let (keyword, words) = match selector {
+                    Selector::Point(words) => (" point", words.as_str()),
+                    Selector::FirstWords(words) => ("", words.as_str()),
+                };
+                write!(formatter, "{verb}{keyword} {} from {peer}", serde_json::Value::from(words))
             }
             Self::Sync => formatter.write_str("syncs"),
         }

@@ -4,6 +4,7 @@
 use glomers_world::internal::Secrets;
 
 use super::{is_encrypted, without_lengths};
+use crate::similarity::is_variable;
 
 /// A list of columns may take this long to end.
 const HEAD_BYTES: usize = 2_048;
@@ -11,11 +12,14 @@ const MAX_WORDS: usize = 3;
 const MAX_WORD_BYTES: usize = 96;
 /// A longer qualifier is generated, as where each case has a schema of its own.
 const MAX_SCHEMA_BYTES: usize = 30;
-/// It runs the unnamed statement that the previous request has prepared.
+/// A segment of a key with so many random characters is one identifier, as a UUID is.
+const MIN_IDENTIFIER_BYTES: usize = 16;
+/// It runs a prepared statement.
 pub(super) const EXECUTE: &str = "EXECUTE";
 const ANY: &str = "*";
 
-/// The name of a request, without its numbers, its quoted values and its credentials.
+/// The name of a write by itself, without its numbers, its quoted values and its credentials.
+/// Scripts and plans store these names and their hashes, so the result must never change.
 pub(crate) fn of(data: &[u8], secrets: &Secrets) -> String {
     let known = match data {
         _ if is_encrypted(data) => return format!("encrypted {}B", data.len()),
@@ -43,7 +47,6 @@ pub(crate) fn of(data: &[u8], secrets: &Secrets) -> String {
     match route(&text).or_else(|| first_words(&text)).filter(|_| !is_binary) {
         Some(name) => {
             // A number tells prepared statements apart, but not keys.
-            let is_number = |text: &str| text.parse::<u128>().is_ok();
             keep_parts(&name, |part| {
                 let is_schema =
                     part.len() > MAX_SCHEMA_BYTES && name.contains(&format!(" {part}."));
@@ -57,6 +60,55 @@ pub(crate) fn of(data: &[u8], secrets: &Secrets) -> String {
         }
         None => format!("data {}B", data.len()),
     }
+}
+
+/// The name of a statement in SQL: its first words, after any comments.
+pub(super) fn of_statement(text: &[u8], secrets: &Secrets) -> String {
+    let text = String::from_utf8_lossy(&text[..text.len().min(2 * HEAD_BYTES)]);
+    let name = of(after_comments(&text).replace(['"', '`'], "").as_bytes(), secrets);
+    match name.rsplit_once(' ') {
+        Some((target, last)) if last.eq_ignore_ascii_case("set") => target.to_owned(),
+        _ => name,
+    }
+}
+
+fn after_comments(mut text: &str) -> &str {
+    loop {
+        text = text.trim_start_matches(|it: char| it.is_whitespace() || it.is_control());
+        let mut comments = [("--", "\n"), ("/*", "*/")].into_iter();
+        match comments.find_map(|(start, end)| text.strip_prefix(start)?.split_once(end)) {
+            Some((_, rest)) if !rest.trim().is_empty() => text = rest,
+            _ => return text,
+        }
+    }
+}
+
+/// The name of a key, such as `queue:{mail}:*`. Empty if all of it is generated.
+pub(super) fn of_key(key: &[u8]) -> String {
+    let text = key.iter().take(MAX_WORD_BYTES).map(|byte| char::from(*byte));
+    let text: String = text.take_while(|it| is_in_word(*it) || "{}".contains(*it)).collect();
+    let is_identifier = |segment: &str| {
+        let words = segment.split(|it: char| !it.is_ascii_alphanumeric());
+        words.filter(|it| is_variable(it)).map(str::len).sum::<usize>() >= MIN_IDENTIFIER_BYTES
+    };
+    let segments =
+        Vec::from_iter(text.split(':').map(|it| if is_identifier(it) { ANY } else { it }));
+    let name = keep_parts(&segments.join(":"), |part| !part.split('_').any(is_number));
+    if name.contains(char::is_alphanumeric) { name } else { String::new() }
+}
+
+/// The first word of each command that a name lists.
+pub(crate) fn commands(name: &str) -> impl Iterator<Item = &str> {
+    name.split(", ").filter_map(|command| command.split(' ').next())
+}
+
+/// Whether it is the name of an HTTP request.
+pub(crate) fn is_route(name: &str) -> bool {
+    route(name).is_some()
+}
+
+fn is_number(text: &str) -> bool {
+    text.parse::<u128>().is_ok()
 }
 
 /// The method and the path of a request line.
@@ -99,13 +151,17 @@ pub(crate) fn pieces(mut name: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// Replaces the other parts with `*`. The name ends before a later word that has no part left.
+/// Replaces the other parts with `*`. The name ends before a later word that has no part left,
+/// unless another command follows.
 pub(crate) fn keep_parts(name: &str, is_kept: impl Fn(&str) -> bool) -> String {
     let masked =
         pieces(name).map(|it| if it.starts_with(is_in_part) && !is_kept(it) { ANY } else { it });
     let masked: String = masked.collect();
     let says_something = |&(index, word): &(usize, &str)| {
-        index == 0 || word.starts_with(['/', '…']) || word.contains(char::is_alphanumeric)
+        index == 0
+            || word.starts_with(['/', '…'])
+            || word.ends_with(',')
+            || word.contains(char::is_alphanumeric)
     };
     let words = masked.split(' ').enumerate().take_while(says_something);
     Vec::from_iter(words.map(|(_, word)| word)).join(" ")

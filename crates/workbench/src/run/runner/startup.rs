@@ -8,13 +8,15 @@ use glomers_world::internal::neighbors::Neighbors;
 use glomers_world::internal::surroundings;
 
 use super::{Runner, Stop};
+use crate::plan::service::TestRule;
 use crate::plan::{Behavior, Kind};
 use crate::run::cluster::INIT_TIMEOUT;
+use crate::run::cluster::SnapshotReader;
 use crate::run::ending::Ending;
 use crate::run::event::Event;
 use crate::run::nemeses::{Fault, Nemesis, stalling};
 use crate::run::preparation::why_not_ready;
-use crate::run::requests::RequestLog;
+use crate::run::requests::{Decoder, RequestLog};
 use crate::run::servers::exit::Exit;
 use crate::run::servers::{Progress, Readiness};
 use crate::run::test_host::TestHost;
@@ -34,6 +36,7 @@ impl Runner<'_> {
         let has_deploys =
             self.plan.faults().iter().any(|it| matches!(it.fault, Some(Fault::Deploy(_))));
         self.cluster.configure(&self.plan, has_deploys, &mut self.world)?;
+        self.startup_decoder = Decoder::follow(&mut self.world);
         match self.plan.cluster {
             Some(_) => self.start_servers()?,
             None => self.launch(0..self.plan.nodes.len())?,
@@ -62,10 +65,18 @@ impl Runner<'_> {
             .map(|chance| (self.origin + chance.after + just_after, chance.seed));
         self.observer.event(&Event::Ready { after: self.origin });
         self.test = TestHost::watch(&self.plan, &mut self.world);
-        self.requests = self.test.is_some().then(|| RequestLog::start(&mut self.world));
+        let decoder = std::mem::take(&mut self.startup_decoder).take();
+        self.requests = self.test.is_some().then(|| RequestLog::start(&mut self.world, &decoder));
+        self.snapshots =
+            self.test.is_some().then(|| SnapshotReader::start(&self.plan, &mut self.world));
+        self.stop_at = self.stop_at.or(self.plan.test_rules.iter().find_map(|rule| match *rule {
+            TestRule::EndsAt(end) => Some(Time::ZERO + end),
+            _ => None,
+        }));
         self.log_syncs();
         self.clients.open(&mut self.cluster, &mut self.world);
-        self.nemesis = Nemesis::new(&self.plan, &mut self.world, self.cluster.node_kind());
+        self.nemesis =
+            Nemesis::new(&self.plan, &mut self.world, self.cluster.node_kind(), &decoder);
         Ok(())
     }
 

@@ -3,13 +3,16 @@
 //!
 //! - `subject`: the result; `failed`: the runs that were not valid;
 //! - `recoveries`: the points at which replicas are attacked;
-//! - `baseline`, `profile`, `survey` and `singles`: the runs of a test program.
+//! - `baseline`, `profile`, `survey` and `singles`: the runs of a test program;
+//! - `fixtures`: the requests with which that program prepares its data.
 
 pub(crate) mod baseline;
 mod failed;
+mod fixtures;
 pub(crate) mod profile;
 mod recoveries;
 mod singles;
+mod stores;
 mod subject;
 pub(super) mod survey;
 

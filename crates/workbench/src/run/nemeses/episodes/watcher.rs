@@ -16,6 +16,7 @@ use glomers_world::{MessageEnd, World};
 
 use crate::plan::episodes::{Episode, Point};
 use crate::run::nemeses::script::{Event, TriggerEvent};
+use crate::run::requests::{Decoder, Selector};
 
 /// How much of a recovery is collected.
 const MAX_EVENTS: usize = 5_000;
@@ -42,7 +43,10 @@ impl PointWatcher {
     pub(super) fn new(nodes: &[NodeId], world: &mut World) -> Self {
         let (watch, nodes) = (Rc::<RefCell<Watch>>::default(), nodes.to_vec());
         let shared = Rc::clone(&watch);
-        Event::watch(world, move |host, event| shared.borrow_mut().observe(host, event, &nodes));
+        // Episodes use only the first words of requests, which need no earlier traffic.
+        Event::watch(world, &Decoder::default(), move |host, event| {
+            shared.borrow_mut().observe(host, event, &nodes)
+        });
         Self { watch, hosts: Vec::new(), search: Search::Off, events: Vec::new() }
     }
 
@@ -50,7 +54,7 @@ impl PointWatcher {
     pub(super) fn begin(&mut self, episode: &Episode, hosts: Vec<NodeId>, nodes: &[NodeId]) {
         let request = |words: &String, peer: &NodeId| TriggerEvent::Request {
             is_reply: false,
-            words: words.clone(),
+            selector: Selector::FirstWords(words.clone()),
             peer: peer.clone(),
         };
         let awaited = match &episode.point {
@@ -126,7 +130,7 @@ impl Watch {
             }
             Event::Request(entry) if !entry.is_reply && is_peer(&entry.dest) => {
                 // Only its first word is likely to recur, since the rest may be a size or data.
-                entry.name.split(' ').next().map(|word| Point::Request(word.to_owned()))
+                entry.first_word().map(|word| Point::Request(word.to_owned()))
             }
             _ => None,
         });

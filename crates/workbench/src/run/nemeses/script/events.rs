@@ -6,7 +6,7 @@ use glomers_protocol::{Header, NodeId, RawValue};
 use glomers_world::{MessageEnd, MessageEvent, World};
 
 use super::TriggerEvent;
-use crate::run::requests::{self, Entry};
+use crate::run::requests::{self, Decoder, Entry};
 
 /// Something that a host has just done.
 #[derive(Clone, Copy)]
@@ -23,6 +23,7 @@ impl Event<'_> {
     /// Reports each event from now on, with its host.
     pub(in crate::run::nemeses) fn watch(
         world: &mut World,
+        decoder: &Decoder,
         see: impl Fn(&NodeId, Event<'_>) + 'static,
     ) {
         let see_log = Rc::new(see);
@@ -31,7 +32,7 @@ impl Event<'_> {
             let node = if message.end == MessageEnd::Sent { message.src } else { message.dest };
             see_message(node, Event::Message(message));
         });
-        requests::watch(world, move |entry| {
+        requests::watch(world, decoder, move |entry| {
             see_request(entry.sender(), Event::Request(entry));
         });
         world.watch_logs(move |line| see_log(line.node, Event::Log(line.text)));

@@ -15,6 +15,7 @@ use super::{ScriptError, Start, Statement, Trigger, TriggerEvent};
 use crate::plan::span::Span;
 use crate::plan::{OperatorCommand, name_problem};
 use crate::run::cluster::DiskFault;
+use crate::run::requests::Selector;
 
 const FAULTS: &str = "cut, lose, slow, delay, hold, duplicate, reorder, kill, pause, skew, stall, \
     fail, reset, deploy, run, `NODE joins`, `NODE leaves` or heal";
@@ -124,11 +125,12 @@ impl<'a> Reader<'a> {
             "logs" => TriggerEvent::Log(self.quoted()?),
             "syncs" => TriggerEvent::Sync,
             "requests" | "answers" => {
-                let words = self.quoted()?;
+                let by = if self.accept("point") { Selector::Point } else { Selector::FirstWords };
+                let selector = by(self.quoted()?);
                 self.expect("from")?;
                 TriggerEvent::Request {
                     is_reply: verb.text == "answers",
-                    words,
+                    selector,
                     peer: self.node()?,
                 }
             }
@@ -151,7 +153,20 @@ impl<'a> Reader<'a> {
             }
         }
         self.accept(",");
-        Ok(Trigger { node, event, count })
+        Ok(Trigger { node, event, count, with_retries: self.retries(verb)? })
+    }
+
+    /// Whether `with retries` follows a trigger with this verb.
+    fn retries(&mut self, verb: Word<'a>) -> Result<bool, ScriptError> {
+        if !self.keyword("with") {
+            return Ok(false);
+        }
+        self.expect("retries")?;
+        self.accept(",");
+        match verb.text {
+            "requests" => Ok(true),
+            _ => Err(verb.error("`with retries` needs `requests` as its start")),
+        }
     }
 
     fn message_type(&mut self) -> Result<String, ScriptError> {

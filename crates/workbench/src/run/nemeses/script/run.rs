@@ -13,7 +13,7 @@ use super::super::fault::Fault;
 use super::{Event, Start, Statement, Trigger, TriggerEvent};
 use crate::run::account::Omission;
 use crate::run::nemeses::{FaultContext, InjectionId, REACTION_TIME};
-use crate::run::requests::{Entry, MIN_WAIT};
+use crate::run::requests::{Decoder, Entry, MIN_WAIT, Retries};
 
 /// The next action of a script.
 #[derive(Debug, Clone)]
@@ -49,6 +49,8 @@ struct Waiting {
     statements: Vec<(Trigger, Statement)>,
     /// The statements whose trigger has occurred.
     fired: Vec<Statement>,
+    /// The statements that fire again if their request is retried.
+    repeating: Vec<(Retries, Statement)>,
     /// The connections that a trigger holds until their client gives up: since when, and the text
     /// of the statement.
     held: BTreeMap<u64, (Time, String)>,
@@ -58,7 +60,11 @@ struct Waiting {
 
 impl ScriptRun {
     /// Starts a script. Statements that wait for a trigger watch `world` from now on.
-    pub(in crate::run::nemeses) fn start(statements: Vec<Statement>, world: &mut World) -> Self {
+    pub(in crate::run::nemeses) fn start(
+        statements: Vec<Statement>,
+        world: &mut World,
+        decoder: &Decoder,
+    ) -> Self {
         let mut run = Self::default();
         for statement in statements {
             match &statement.start {
@@ -74,7 +80,7 @@ impl ScriptRun {
         if !run.waiting.borrow().statements.is_empty() {
             let waiting = Rc::clone(&run.waiting);
             let start = world.now();
-            Event::watch(world, move |node, event| match event {
+            Event::watch(world, decoder, move |node, event| match event {
                 Event::Request(entry) => waiting.borrow_mut().observe_request(start, node, entry),
                 _ => waiting.borrow_mut().observe(node, 1, event),
             });
@@ -187,6 +193,7 @@ impl Waiting {
     fn observe_request(&mut self, start: Time, node: &NodeId, entry: &Entry) {
         let known = self.fired.len();
         self.observe(node, 1, Event::Request(entry));
+        self.follow_retries(entry, known);
         for statement in &mut self.fired[known..] {
             if let (Some(Fault::Connection(fault)), Some(number)) =
                 (&mut statement.fault, entry.connection)
@@ -196,6 +203,21 @@ impl Waiting {
                 self.held.insert(number, (start + entry.at, statement.to_string()));
             }
         }
+    }
+
+    /// Fires the statements whose request this entry retries. Those from the index `new` on have
+    /// just fired for the first time.
+    fn follow_retries(&mut self, entry: &Entry, new: usize) {
+        let has_retries = |it: &&Statement| match &it.start {
+            Start::When { trigger, .. } => trigger.with_retries,
+            Start::At(_) => false,
+        };
+        let first = Vec::from_iter(self.fired[new..].iter().filter(has_retries).cloned());
+        self.repeating.retain(|(retries, _)| !retries.end_at(entry));
+        for (retries, statement) in &mut self.repeating {
+            self.fired.extend(retries.observe(entry).then(|| statement.clone()));
+        }
+        self.repeating.extend(first.into_iter().map(|statement| (Retries::of(entry), statement)));
     }
 
     fn observe_connection(&mut self, now: Time, number: u64, event: ConnectionEvent) {

@@ -38,6 +38,7 @@ fn every_statement_is_read_and_written_back() {
         r##"when n0 logs "a \"b\"; #c, \\" 2 times kill n0"##,
         r#"when n0 requests "GET users" from n1 2 times reset n0 from n1"#,
         r#"when n1 answers "GET" from n0 for 1s kill n1"#,
+        r#"when n0 requests point "EVAL #98d2, SET a" from n1 with retries reset this connection"#,
         "when n0 syncs after 1ms kill n0",
         "at 1s for 0.000002ms lose message 2 from n1 to n0",
         "at 1s delay message 1 from n1 to n0 by 1s",

@@ -36,7 +36,7 @@ pub(super) fn sentences(text: &str) -> Vec<(usize, Vec<Word<'_>>)> {
             let start = column + rest[..rest.len() - next.len()].chars().count();
             let is_text_expected = words
                 .last()
-                .is_some_and(|word| matches!(word.text, "logs" | "requests" | "answers"));
+                .is_some_and(|word| matches!(word.text, "logs" | "requests" | "answers" | "point"));
             let length = word_length(next, is_text_expected);
             if length == 0 && !words.is_empty() {
                 words.push(Word { text: "", line, column });

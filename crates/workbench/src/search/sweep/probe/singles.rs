@@ -75,15 +75,18 @@ pub(super) fn single_out(
 /// Puts a point of a case that has run alone, for this long, in the place of the suite's point. If
 /// the case `is_shared` in the suite, that point has no case yet.
 fn move_point(of_suite: &mut [Point], found: Point, alone: Duration, is_shared: bool) {
-    let (name, Context { case, silences, .. }) = (found.to_string(), found.context.clone());
+    let Context { case, after, within, .. } = &found.context;
     let is_place = |point: &&mut Point| {
-        let Context { case: owner, alone, .. } = &point.context;
-        (*owner == case || is_shared && owner.is_none())
-            && alone.is_none()
-            && point.to_string() == name
+        let Point { kind, src, dest, words, after_kill_of, context, .. } = &**point;
+        (context.case == *case || is_shared && context.case.is_none())
+            && (context.alone.is_none() && after_kill_of.is_none())
+            && (*kind, src, dest, words) == (found.kind, &found.src, &found.dest, &found.words)
+            && context.after == *after
+            && (context.within == *within || context.within.is_none() || !point.causes_sync)
     };
     if let Some(point) = of_suite.iter_mut().find(is_place) {
-        let context = Context { case, alone: Some(alone), silences, ..point.context.clone() };
+        let Context { repetition, is_routine, .. } = point.context;
+        let context = Context { alone: Some(alone), repetition, is_routine, ..found.context };
         *point = Point { context, ..found };
     }
 }

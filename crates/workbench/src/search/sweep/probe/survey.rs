@@ -6,8 +6,10 @@ use std::time::Duration;
 use glomers_protocol::NodeId;
 
 use super::failed::FailedProbe;
+use super::fixtures::{Flushes, remove_bypasses};
 use super::profile::{TestProfile, cases, has_failed, lost_requests};
 use super::singles::single_out;
+use super::stores::blind_spots;
 use super::subject::Subject;
 use crate::executor::{ExecuteError, Executor};
 use crate::plan::service::{Point, PointKind, Survey};
@@ -71,17 +73,24 @@ pub(super) fn survey(
         return Ok(subject);
     }
 
-    let vocabulary = Vocabulary::new(requests(baseline), requests(&runs.other_seed.conclusion));
-    let points = runs.points(&plan.hosts(), &vocabulary);
+    let with_other_seed = requests(&runs.other_seed.conclusion);
+    let vocabulary = Vocabulary::new(requests(baseline), with_other_seed);
+    let flushes = Flushes::find(requests(baseline), cases(baseline), with_other_seed);
+    let mut points = runs.points(&plan.hosts(), &vocabulary);
+    let caps = caps(requests(baseline), &points);
+    remove_bypasses(&plan.hosts(), &mut points);
+    flushes.demote(&mut points);
+    let flush = flushes.prevent_overlap(is_clash).filter(|_| limits.swarm.clients);
     let clash = runs.clash.map(|run| fails_beside_itself(&run.conclusion.sentence));
     let mut survey = Survey {
         duration: profile.duration,
-        caps: caps(requests(baseline), &points),
+        caps,
         points,
-        no_overlap: ruled_out.map(str::to_owned).or(clash),
-        has_clash: is_clash && !may_clash(plan, baseline),
+        no_overlap: ruled_out.map(str::to_owned).or(flush.clone()).or(clash),
+        has_clash: is_clash && flush.is_none() && !may_clash(plan, baseline),
         cases: profile.cases,
         singles: Vec::new(),
+        blind_spots: blind_spots(&plan.hosts(), &baseline.facts.account),
     };
     if plan.test_options().selects_cases {
         single_out(&probe, baseline, &mut survey, &mut subject.test_rules, &vocabulary, executor)?;

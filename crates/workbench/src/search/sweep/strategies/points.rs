@@ -6,8 +6,9 @@ use glomers_protocol::NodeId;
 use super::Strategy;
 use crate::plan::PlannedHost;
 use crate::plan::cluster_file::TEST;
-use crate::plan::service::{Context, PointKind, Survey, TestRule};
-use crate::run::requests::MIN_WAIT;
+use crate::plan::service::{Context, Point, PointKind, Survey, TestRule};
+use crate::run::requests::{MIN_WAIT, name};
+use crate::search::points::is_commit;
 use crate::search::sweep::setup::{Reason, Setup, require};
 use crate::search::trial::{Action, Trial};
 
@@ -94,9 +95,22 @@ fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
                 _ => is_own && has_application,
             };
             let penalty = penalty + if ends_test && is_fragile { 8 } else { 0 };
-            ranked.push((RANKS[rank] + penalty, Trial::new(action, Some(point), survey.duration)));
+            let loses_retries = action == Action::LoseRequest && loses_retries(survey, point);
+            let trial = Trial { loses_retries, ..Trial::new(action, Some(point), survey.duration) };
+            ranked.push((RANKS[rank] + penalty, trial));
         }
     }
     ranked.compact_sort_by_key(|(rank, _)| *rank);
     ranked.into_iter().map(|(_, trial)| trial).collect()
+}
+
+/// Whether a lost request stays lost, so that the sender's code for errors runs.
+///
+/// A test's retries of a request to the application are spared, since they take the test to its
+/// assertions. So is a commit, whose retry on a new connection falsely reports success.
+fn loses_retries(survey: &Survey, point: &Point) -> bool {
+    let mut requests = survey.points.iter().filter(|it| it.kind != PointKind::Sync);
+    let is_to_application = point.src.as_str() == TEST
+        && (name::is_route(&point.words) || requests.any(|it| it.src == point.dest));
+    point.kind == PointKind::Request && !is_to_application && !is_commit(&point.words)
 }

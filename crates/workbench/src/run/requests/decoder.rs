@@ -1,0 +1,208 @@
+//! Names the requests whose first words don't say what they do. A prepared statement or a script is
+//! executed by a number or a hash, and its text was sent earlier, possibly during startup.
+//!
+//! Only the framing of PostgreSQL, MySQL and Redis is decoded. SQL and Lua are not parsed.
+
+mod command;
+mod mysql;
+mod postgres;
+mod redis;
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use glomers_world::internal::{Payload, Secrets, surroundings};
+use glomers_world::{Side, World};
+
+use self::command::{Command, FrameError, Output, hash};
+pub(super) use self::redis::is_unknown_script;
+use super::{MAX_ENTRIES, name};
+
+/// The limit for the incomplete messages of all connections together.
+const MAX_BUFFERED_BYTES: usize = 16 << 20;
+/// A driver sets up a connection with at most this many requests.
+const MAX_HANDSHAKE_REQUESTS: usize = 12;
+/// The name of a write that executes nothing.
+const PREPARATION: &str = "preparation";
+
+/// What the earlier traffic says about a write of a client.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Content {
+    /// A hash of the request with its values, which a retry on another connection has too.
+    pub(crate) fingerprint: u64,
+    /// Whether it executes nothing: it prepares or closes a statement, or is only the beginning of
+    /// a request. The reply to the hash of an unknown script has this flag too.
+    pub(crate) is_preparation: bool,
+    /// Whether it executes a prepared statement or a script.
+    pub(crate) is_indirect: bool,
+    /// Whether its sender has sent it before: on this connection, as with a poll, or at the same
+    /// position of another one, as with a handshake.
+    pub(crate) is_recurring: bool,
+}
+
+/// The state of all connections between hosts.
+#[derive(Clone, Default)]
+pub(crate) struct Decoder {
+    connections: BTreeMap<u64, Stream>,
+    buffered_bytes: usize,
+    scripts: redis::Scripts,
+    /// The hashes by which recurring requests are recognized.
+    seen: BTreeSet<u64>,
+}
+
+/// What a client has sent on one connection.
+#[derive(Clone, Default)]
+struct Stream {
+    requests: usize,
+    /// `None` if the protocol is not known.
+    session: Option<Session>,
+    /// The beginning of the next message.
+    buffer: Vec<u8>,
+}
+
+#[derive(Clone)]
+enum Session {
+    MySql(mysql::Session),
+    Postgres(postgres::Session),
+    Redis(redis::Session),
+}
+
+impl Decoder {
+    /// A decoder that reads all traffic from now on, until it is dropped.
+    pub(in crate::run) fn follow(world: &mut World) -> Rc<RefCell<Self>> {
+        let decoder = Rc::<RefCell<Self>>::default();
+        let (weak, secrets) = (Rc::downgrade(&decoder), surroundings(world).secrets.clone());
+        world.watch_payloads(move |payload| {
+            if let Some(decoder) = weak.upgrade() {
+                decoder.borrow_mut().read(payload, &secrets);
+            }
+        });
+        decoder
+    }
+
+    /// Reads the next write or datagram. Returns its name and content, unless it is a reply.
+    pub(super) fn read(
+        &mut self,
+        payload: &Payload<'_>,
+        secrets: &Secrets,
+    ) -> Option<(String, Content)> {
+        let commands = match payload.connection {
+            // A web page has no sockets, and the protocols would add to its download.
+            _ if cfg!(target_family = "wasm") => return None,
+            Some((number, Side::Acceptor)) => {
+                self.limit_connections();
+                self.connections.entry(number).or_default().read_reply(payload.data);
+                return None;
+            }
+            Some((number, _)) => self.commands(number, payload.data, secrets),
+            None => None,
+        };
+        let (name, fingerprint) = match commands.as_deref() {
+            Some([]) => {
+                let fingerprint = hash(payload.data);
+                let content = Content { fingerprint, is_preparation: true, ..Content::default() };
+                return Some((PREPARATION.to_owned(), content));
+            }
+            Some(commands) => (command::list(commands), hash(commands)),
+            None => (name::of(payload.data, secrets), hash(without_headers(payload.data))),
+        };
+        let is_indirect = commands.iter().flatten().any(|command| command.is_indirect);
+        let is_recurring = self.has_recurred(payload, fingerprint);
+        Some((name, Content { fingerprint, is_preparation: false, is_indirect, is_recurring }))
+    }
+
+    /// The commands that a write executes, if its protocol is known.
+    fn commands(&mut self, number: u64, data: &[u8], secrets: &Secrets) -> Option<Vec<Command>> {
+        self.limit_connections();
+        let stream = self.connections.entry(number).or_default();
+        let mut output = Output { secrets, executed: Vec::new() };
+        self.buffered_bytes -= stream.buffer.len();
+        let is_known = stream.read(data, &mut self.scripts, &mut output).is_some();
+        if !is_known || self.buffered_bytes + stream.buffer.len() > MAX_BUFFERED_BYTES {
+            (stream.session, stream.buffer) = (None, Vec::new());
+            return redis::read_inline(data, &mut self.scripts, secrets);
+        }
+        self.buffered_bytes += stream.buffer.len();
+        Some(output.executed)
+    }
+
+    fn limit_connections(&mut self) {
+        if self.connections.len() > MAX_ENTRIES
+            && let Some((_, oldest)) = self.connections.pop_first()
+        {
+            self.buffered_bytes -= oldest.buffer.len();
+        }
+    }
+
+    /// Records a request, and returns [`Content::is_recurring`].
+    fn has_recurred(&mut self, payload: &Payload<'_>, fingerprint: u64) -> bool {
+        let Some((number, _)) = payload.connection else { return false };
+        let position = &mut self.connections.entry(number).or_default().requests;
+        *position += 1;
+        let as_handshake = (*position <= MAX_HANDSHAKE_REQUESTS)
+            .then(|| hash((payload.src.as_str(), payload.dest.as_str(), *position, fingerprint)));
+        let keys = as_handshake.into_iter().chain([hash((number, fingerprint))]);
+        let has_recurred = keys.clone().any(|key| self.seen.contains(&key));
+        if self.seen.len() < MAX_ENTRIES {
+            self.seen.extend(keys);
+        }
+        has_recurred
+    }
+}
+
+impl Stream {
+    /// Reads the messages that a write completes. `None` if they are not of a known protocol.
+    fn read(
+        &mut self,
+        data: &[u8],
+        scripts: &mut redis::Scripts,
+        output: &mut Output<'_>,
+    ) -> Option<()> {
+        if self.session.is_none() {
+            let postgres = postgres::Session::detect(data).map(Session::Postgres);
+            self.session = postgres.or_else(|| redis::Session::detect(data).map(Session::Redis));
+        }
+        let session = self.session.as_mut()?;
+        self.buffer.extend(data);
+        let mut rest = &self.buffer[..];
+        loop {
+            let result = match session {
+                Session::MySql(session) => session.read(rest, output),
+                Session::Postgres(session) => session.read(rest, output),
+                Session::Redis(session) => session.read(rest, scripts, output),
+            };
+            match result {
+                Ok(after) => rest = after,
+                Err(FrameError::Incomplete) => break,
+                Err(FrameError::Unreadable) => return None,
+            }
+        }
+        if rest.len() < self.buffer.len() {
+            self.buffer = rest.to_vec();
+        }
+        Some(())
+    }
+
+    fn read_reply(&mut self, data: &[u8]) {
+        match &mut self.session {
+            Some(Session::MySql(session)) => session.read_reply(data),
+            None if self.requests == 0 => {
+                self.session = mysql::Session::detect(data).map(Session::MySql);
+            }
+            _ => {}
+        }
+    }
+}
+
+/// The path and the body of an HTTP request, since its headers may count the attempts. Any other
+/// request is all body.
+fn without_headers(data: &[u8]) -> (Option<(&str, &str)>, &[u8]) {
+    const MAX_HEADERS: usize = 100;
+    let mut headers = [httparse::EMPTY_HEADER; MAX_HEADERS];
+    let mut request = httparse::Request::new(&mut headers);
+    match request.parse(data) {
+        Ok(httparse::Status::Complete(head)) => (request.method.zip(request.path), &data[head..]),
+        _ => (None, data),
+    }
+}

@@ -1,0 +1,115 @@
+//! Finds the requests with which a test prepares its data. A fault there says nothing about the
+//! service.
+
+use std::collections::BTreeSet;
+
+use glomers_protocol::NodeId;
+
+use crate::plan::PlannedHost;
+use crate::plan::cluster_file::TEST;
+use crate::plan::service::{Point, PointKind};
+use crate::run::requests::{Entry, name};
+use crate::run::test_host::CaseRun;
+use crate::search::points::{causes_sync, is_commit, role};
+
+/// The commands of Redis and SQL that delete the data of all clients. They need not cause a sync,
+/// and a suite may send them only once, so the traffic has no other sign of them.
+const WIPES: [&str; 4] = ["DROP", "FLUSHALL", "FLUSHDB", "TRUNCATE"];
+
+/// The requests with which a suite resets data that all its executions share. They have the same
+/// values with every seed, so they don't name a schema or a key that belongs to one execution.
+pub(super) struct Flushes<'a> {
+    /// One of [`WIPES`], from the test or on its behalf.
+    wipes: Vec<&'a Entry>,
+    /// The write to a store with which every case begins, and the one with which every case ends.
+    hooks: Vec<&'a Entry>,
+}
+
+impl<'a> Flushes<'a> {
+    /// `entries` and `cases` are those of one run without faults.
+    pub(super) fn find(entries: &'a [Entry], cases: &[CaseRun], with_other_seed: &[Entry]) -> Self {
+        let fixed = BTreeSet::from_iter(with_other_seed.iter().map(|it| it.content.fingerprint));
+        let is_fixed = |entry: &&Entry| fixed.contains(&entry.content.fingerprint);
+        let wipes = entries.iter().filter(|it| is_request(it) && is_wipe(&it.name));
+        Self {
+            wipes: wipes.filter(is_fixed).collect(),
+            hooks: hooks(entries, cases).filter(is_fixed).collect(),
+        }
+    }
+
+    /// Why executions can't overlap. A request that may have another purpose counts only if the
+    /// test `has_clashed` with itself.
+    pub(super) fn prevent_overlap(&self, has_clashed: bool) -> Option<String> {
+        let certain = self.wipes.iter().filter(|it| is_test(&it.src));
+        let likely = self.wipes.iter().chain(&self.hooks).filter(|_| has_clashed);
+        let Entry { dest, name, .. } = certain.chain(likely).next()?;
+        Some(format!("the test resets shared data in {dest} with {name:?}"))
+    }
+
+    /// Removes the test's wipes. A hook may be the code under test, so it stays, as routine.
+    pub(super) fn demote(&self, points: &mut Vec<Point>) {
+        points.retain(|point| !(is_test(&point.src) && is_wipe(&point.words)));
+        for point in points.iter_mut().filter(|point| is_test(&point.src)) {
+            point.context.is_routine |= self.hooks.iter().any(|it| it.has_name(&point.words));
+        }
+    }
+}
+
+/// Removes the test's requests to the stores of an application: a host that calls another role in
+/// order to answer the test. Without one, those requests come from the library under test.
+pub(super) fn remove_bypasses(hosts: &[PlannedHost], points: &mut Vec<Point>) {
+    let roles = |point: &Point| (role(hosts, &point.src), role(hosts, &point.dest));
+    let mut calls = points.iter().filter(|it| !is_test(&it.src) && roles(it).0 != roles(it).1);
+    let (callers, called): (BTreeSet<_>, BTreeSet<_>) = calls.clone().map(roles).unzip();
+    if calls.any(|call| call.context.within.is_some()) {
+        let stores = &called - &callers;
+        points.retain(|point| !(is_test(&point.src) && stores.contains(roles(point).1)));
+    }
+}
+
+/// The first and the last write from the test to a store, if several cases all have the same one.
+fn hooks<'a>(entries: &'a [Entry], cases: &[CaseRun]) -> impl Iterator<Item = &'a Entry> {
+    let writes = direct_writes(entries);
+    let ends = |case: &CaseRun| {
+        let mut own = writes.iter().copied().filter(|write| case.period.contains(&write.at));
+        Some([own.clone().next()?, own.next_back()?])
+    };
+    let cases = cases.iter().filter(|it| it.execution.index == 0 && it.is_named() && !it.is_shared);
+    let ends = Vec::from_iter(cases.filter_map(ends));
+    (0..2).filter_map(move |side| {
+        let (first, others) = ends.split_first().filter(|(_, others)| !others.is_empty())?;
+        let fingerprint = first[side].content.fingerprint;
+        others.iter().all(|it| it[side].content.fingerprint == fingerprint).then_some(first[side])
+    })
+}
+
+/// The test's requests that a store syncs. A transaction's last statement stands for its commit.
+fn direct_writes(entries: &[Entry]) -> Vec<&Entry> {
+    let callers = BTreeSet::from_iter(entries.iter().filter(|it| is_request(it)).map(|it| &it.src));
+    let is_direct = |it: &Entry| {
+        is_request(it)
+            && is_test(&it.src)
+            && !callers.contains(&it.dest)
+            && !name::is_route(&it.name)
+    };
+    let statement = |index: usize| {
+        entries[..=index].iter().rfind(|it| {
+            it.connection == entries[index].connection && is_request(it) && !is_commit(&it.name)
+        })
+    };
+    let writes =
+        (0..entries.len()).filter(|&it| is_direct(&entries[it]) && causes_sync(entries, it));
+    writes.filter_map(statement).collect()
+}
+
+fn is_wipe(request: &str) -> bool {
+    name::commands(request).any(|it| WIPES.iter().any(|wipe| it.eq_ignore_ascii_case(wipe)))
+}
+
+fn is_request(entry: &Entry) -> bool {
+    entry.kind == PointKind::Request && !entry.is_reply && !entry.content.is_preparation
+}
+
+fn is_test(host: &NodeId) -> bool {
+    host.as_str() == TEST
+}

@@ -1,0 +1,52 @@
+use glomers_node::Time;
+use glomers_world::Side;
+use glomers_world::internal::Payload;
+
+use super::*;
+use crate::run::account::{Effect, InjectedFault};
+use crate::run::requests::Tracker;
+
+/// The entries of one request, on a connection with this number.
+fn exchange(number: u64, hosts: [&str; 2], request: &str, syncs: bool) -> Vec<Entry> {
+    let ([src, dest], mut tracker) = (&hosts.map(NodeId::from), Tracker::default());
+    let [request, reply] = Side::BOTH.map(|side| {
+        let (connection, data) = (Some((number, side)), request.as_bytes());
+        tracker.read(Duration::ZERO, &Payload { time: Time::ZERO, src, dest, connection, data })
+    });
+    let mut sync = request.clone().filter(|_| syncs);
+    sync.iter_mut().for_each(|entry| entry.kind = PointKind::Sync);
+    [request, sync, reply].into_iter().flatten().collect()
+}
+
+#[test]
+fn a_fault_is_aimed_at_the_occurrence_that_writes() {
+    let mut entries = exchange(0, [TEST, "api"], "POST /jobs", false);
+    let adds = (1..=40).flat_map(|it| exchange(it, ["api", "db"], "SADD jobs", it == 39));
+    let preparation = exchange(41, ["api", "db"], "SCRIPT LOAD 'return 1'\r\n", false);
+    entries.splice(1..1, preparation.into_iter().chain(adds));
+    let points = points(&[], &entries, &[], |entry| entry.name.clone());
+    let trial = Trial::new(Action::LoseReply, Some(&points[1]), DOWNTIME);
+    assert_eq!(trial.to_string(), "lost reply, at api → db \"SADD jobs\", in POST /jobs");
+    assert_eq!(trial.aim(), Some((39, Duration::ZERO)));
+}
+
+#[test]
+fn a_description_has_only_the_faults_that_have_happened() {
+    let flap =
+        Action::Outage { kind: Outage::Flap, hosts: vec!["db".into()], lasts: 48 * DOWNTIME };
+    let kill = InjectedFault {
+        name: "kill".to_owned(),
+        start: Duration::ZERO,
+        end: DOWNTIME,
+        effect: Effect::Hit,
+        overlaps_operation: true,
+    };
+    for (kills, expected) in [
+        (0, "no fault (planned: db restarting repeatedly for 48 s)"),
+        (1, "db down for 1 s"),
+        (6, "db restarting repeatedly for 48 s"),
+    ] {
+        let account = Account { faults: vec![kill.clone(); kills], ..Account::default() };
+        assert_eq!(Trial::new(flap.clone(), None, DOWNTIME).describe(&account), expected);
+    }
+}
