@@ -28,6 +28,7 @@ mod causality;
 mod connections;
 mod event;
 mod fates;
+pub(crate) mod interruptions;
 mod message;
 mod reader;
 mod replies;

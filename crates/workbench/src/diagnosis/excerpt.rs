@@ -1,6 +1,8 @@
 //! Selects rows of the timeline as steps of a trail. The text of a row is not interpreted: the
 //! selection depends on its mark, its level and its time, and on the values that it mentions.
 
+mod hits;
+
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -12,13 +14,16 @@ use glomers_node::Time;
 use glomers_protocol::NodeId;
 use rustc_hash::FxHashSet;
 
+use self::hits::{Hit, HitFinder};
 use super::case::{Case, Scope};
+use super::faults;
 use super::step::{Importance, Step};
 use super::wording::{clip, name};
 use crate::plan::cluster_file::TEST;
 use crate::run::servers::LAUNCHER_PREFIX;
 use crate::similarity::pattern;
 use crate::trace::Position;
+use crate::trace::interruptions::{Interruption, Progress};
 use crate::trace::rows::{Mark, RECENT_US, Row, RowKind, log_text, microseconds};
 
 /// How much of a row a step quotes, in characters.
@@ -31,6 +36,8 @@ const ROWS: [usize; 2] = [5, 2];
 const ROWS_OF_TEST: [usize; 2] = [12, 6];
 /// How many nodes' rows are read, except for a test program, which may depend on any.
 const MAX_NODES: usize = 5;
+/// So many of the last faults are searched for the requests that they have interrupted.
+const MAX_HITS: usize = 16;
 
 /// Which rows can add steps to a trail.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,6 +51,8 @@ pub(super) struct Excerpt {
     /// When the last request in question was answered.
     end: Option<Time>,
     pub(super) is_about_test: bool,
+    /// The requests that the faults of a test have interrupted.
+    interruptions: Vec<Interruption>,
 }
 
 pub(super) struct Selection {
@@ -55,7 +64,11 @@ pub(super) struct Selection {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 enum Relevance {
     MentionsValue,
+    /// A request that a fault has interrupted.
+    Hit,
     Repeated,
+    /// The test's request that has led to a hit.
+    Enclosing,
     /// The last row of a host before it was killed or paused, or exited.
     Interrupted,
     Stopped,
@@ -94,7 +107,12 @@ impl Excerpt {
         let values = case.values.iter().map(|it| it.value.clone()).filter(|it| it.len() > 1);
         // The finding already quotes the output of a failed test.
         let nodes = scope.nodes.iter().filter(|node| node.as_str() != TEST);
+        let faults = faults::touching(case.run, &scope.nodes, &scope.period);
+        let last = faults.iter().rev().take(if is_about_test { MAX_HITS } else { 0 });
         Self {
+            interruptions: last
+                .filter_map(|it| case.run.sockets.interrupted_at(it.began.time))
+                .collect(),
             nodes: nodes
                 .take(if is_about_test { usize::MAX } else { MAX_NODES })
                 .copied()
@@ -117,7 +135,10 @@ impl Excerpt {
         // Rows and steps round their times differently.
         let period = microseconds(*period.start()) - 1..=microseconds(end) + 1;
         let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for (relevance, (index, node, row)) in self.candidates(rows, &period) {
+        let mut finder = HitFinder::new(&self.interruptions);
+        let mut rows = rows.enumerate().inspect(|(index, row)| finder.observe(*index, row));
+        let (others, hits) = (self.candidates(&mut rows, &period), finder.finish());
+        for (relevance, (index, node, row)) in with_hits(others, &hits) {
             groups.entry((relevance, node, row.kind)).or_default().push((index, row));
         }
         let [limit, key_limit] = if self.is_about_test { ROWS_OF_TEST } else { ROWS };
@@ -126,7 +147,8 @@ impl Excerpt {
             relevance.sort(&mut equals);
             for (turn, row) in equals.into_iter().take(limit).enumerate() {
                 // One difference of each kind says more than many of one kind.
-                let turns = if relevance == Relevance::Stopped { 2 } else { 1 };
+                let turns =
+                    if matches!(relevance, Relevance::Hit | Relevance::Stopped) { 2 } else { 1 };
                 let is_extra =
                     self.is_about_test && (turn >= turns || relevance == Relevance::Other);
                 ranked.push(((is_extra, relevance, turn), row));
@@ -139,13 +161,17 @@ impl Excerpt {
             .map(|(_, (_, row))| row)
             .filter(|row| row.kind.is_traffic())
             .find(differs);
-        let differs_at = difference.and_then(|row| Some(self.step(row)?.time));
+        let differs_at = difference.and_then(|row| Some(self.step(row, None)?.time));
         let mut steps = BTreeMap::new();
         for ((is_extra, ..), (index, row)) in ranked {
             let is_key = steps.len() < if is_extra { ROWS[1] } else { key_limit };
             if steps.len() < limit {
                 let importance = if is_key { Importance::Key } else { Importance::Minor };
-                steps.entry(index).or_insert_with(|| self.step(&row).map(|it| it.of(importance)));
+                let lost_at =
+                    hits.iter().find(|hit| hit.request.0 == index).and_then(|it| it.lost_at);
+                steps
+                    .entry(index)
+                    .or_insert_with(|| Some(self.step(&row, lost_at)?.of(importance)));
             }
         }
         Selection { steps: steps.into_values().flatten().collect(), differs_at }
@@ -154,17 +180,20 @@ impl Excerpt {
     /// The rows of a period, except those that differ from an earlier one only in their numbers.
     fn candidates(
         &self,
-        rows: &mut dyn Iterator<Item = Row>,
+        rows: &mut dyn Iterator<Item = (usize, Row)>,
         period: &RangeInclusive<i64>,
     ) -> Vec<(Relevance, Candidate)> {
         let (mut found, mut patterns) = (Vec::new(), FxHashSet::default());
         let (mut latest, mut last_reply) = (BTreeMap::new(), None);
-        for (index, row) in rows.enumerate() {
+        for (index, row) in rows {
             let Some(time_us) = row.time_us.filter(|time_us| *time_us > 0) else { continue };
             if time_us > *period.end() || found.len() >= MAX_CANDIDATES {
                 break;
             }
             let node = self.nodes.iter().position(|node| Some(node) == row.host.as_ref());
+            // The test is not among the nodes, but its driver may be the one that retries.
+            let is_retry = row.kind == RowKind::Request && row.mark == Some(Mark::Repeated);
+            let node = node.or(is_retry.then_some(self.nodes.len()));
             let Some(node) = node.filter(|_| self.is_about_test || !row.kind.is_traffic()) else {
                 continue;
             };
@@ -192,7 +221,7 @@ impl Excerpt {
                         || !log_text::begins_message(&row.text) => {}
                 RowKind::Log | RowKind::Request => {
                     if let Some((relevance, pattern)) = is_within.then(|| self.rate(&row)).flatten()
-                        && patterns.insert((node, relevance, pattern))
+                        && (is_retry || patterns.insert((node, relevance, pattern)))
                     {
                         found.push((relevance, (index, node, row.clone())));
                     }
@@ -228,7 +257,7 @@ impl Excerpt {
         Some((relevance, pattern(&text))).filter(|(_, pattern)| !pattern.is_empty())
     }
 
-    fn step(&self, row: &Row) -> Option<Step> {
+    fn step(&self, row: &Row, lost_at: Option<Progress>) -> Option<Step> {
         let (host, elapsed) =
             (row.host.as_ref()?, Duration::from_micros(row.time_us?.unsigned_abs()));
         let at = Position {
@@ -243,13 +272,32 @@ impl Excerpt {
             Some(Mark::Stopped(_)) => ["no longer logs", ", never again"],
             _ => ["logs", ""],
         };
+        let fate = match lost_at {
+            Some(Progress::Sent) => ", lost",
+            Some(Progress::Arrived) => ", unanswered",
+            Some(Progress::Answered) => ", reply lost",
+            None => "",
+        };
         Some(match &row.peer {
             None => Step::event(at, Some(host), text!("{} {logs} {}", name(host), quote)),
-            Some(peer) => {
-                Step::payload(at, host, text!("{} → {}{sent}: {}", name(host), name(peer), quote))
-            }
+            Some(peer) => Step::payload(
+                at,
+                host,
+                text!("{} → {}{sent}{fate}: {}", name(host), name(peer), quote),
+            ),
         })
     }
+}
+
+/// Adds the interrupted requests. They are ranked together, whichever nodes have sent them.
+fn with_hits(mut rows: Vec<(Relevance, Candidate)>, hits: &[Hit]) -> Vec<(Relevance, Candidate)> {
+    rows.retain(|(_, (index, ..))| hits.iter().all(|hit| hit.request.0 != *index));
+    let requests = hits.iter().map(|hit| (Relevance::Hit, hit.request.clone()));
+    let within = hits.last().and_then(|hit| Some((Relevance::Enclosing, hit.within.clone()?)));
+    rows.extend(
+        requests.chain(within).map(|(relevance, (index, row))| (relevance, (index, 0, row))),
+    );
+    rows
 }
 
 /// The text that a step quotes, and whether it is a warning.
@@ -270,6 +318,7 @@ mod tests {
             values: Vec::new(),
             end: None,
             is_about_test: true,
+            interruptions: Vec::new(),
         };
         let row = |(kind, text): (RowKind, &str)| Row {
             time_us: Some(1_000),

@@ -5,6 +5,7 @@
 //! host's lines follow what it received, and precede what it sent.
 //!
 //! - `events`: the rows of the journal; `payloads`: the content of its traffic.
+//! - `requests`: the names and the retries of requests.
 //! - `logs`: the rows of log files; `log_text`: the message within a line.
 //! - `comparison`: what differs from the same run without faults.
 
@@ -13,6 +14,7 @@ mod events;
 pub(crate) mod log_text;
 mod logs;
 mod payloads;
+mod requests;
 
 use std::iter;
 

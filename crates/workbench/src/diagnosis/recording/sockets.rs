@@ -8,6 +8,7 @@ use glomers_protocol::NodeId;
 use glomers_world::{Connection, ConnectionEvent, Datagram, DatagramEvent, Side, client_name};
 
 use super::{Recording, Transfer};
+use crate::trace::interruptions::{Interruption, Interruptions};
 use crate::trace::{ConnectionSummary, Connections, Position};
 
 /// The connections of a run, and when data arrived on them or in datagrams.
@@ -19,6 +20,8 @@ pub(in crate::diagnosis) struct Sockets {
     has_datagrams: bool,
     /// The sequence number of each delivery, and what carried the data.
     deliveries: Vec<(u64, Carrier)>,
+    requests: Interruptions,
+    interruptions: Vec<Interruption>,
 }
 
 enum Carrier {
@@ -38,6 +41,7 @@ impl Sockets {
         connection: &Arc<Connection>,
         event: ConnectionEvent,
     ) -> usize {
+        self.interruptions.extend(self.requests.observe(at, connection.number, event));
         match (self.connections.observe(at, connection, event), event) {
             (Some(index), ConnectionEvent::Delivered { from, .. }) => {
                 self.deliveries.push((at.sequence, Carrier::Connection(index, from)));
@@ -65,6 +69,11 @@ impl Sockets {
 
     pub(in crate::diagnosis) fn connections(&self) -> &[ConnectionSummary] {
         self.connections.summaries()
+    }
+
+    /// Of the requests that a fault at this time has interrupted, the one that was sent last.
+    pub(in crate::diagnosis) fn interrupted_at(&self, time: Time) -> Option<Interruption> {
+        self.interruptions.iter().copied().filter(|it| it.spans(time)).max_by_key(|it| it.request)
     }
 
     /// Whether one of a node's connections ended at this time.

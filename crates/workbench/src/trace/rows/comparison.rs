@@ -103,7 +103,9 @@ impl Differences {
         iter::from_fn(move || {
             let is_next = |row: &Row| inserted.front().is_none_or(|it| row.time_us <= it.time_us);
             match rows.next_if(|(_, row)| is_next(row)) {
-                Some((index, row)) => Some(Row { mark: self.marks.get(&index).copied(), ..row }),
+                Some((index, row)) => {
+                    Some(Row { mark: row.mark.or(self.marks.get(&index).copied()), ..row })
+                }
                 None => inserted.pop_front(),
             }
         })

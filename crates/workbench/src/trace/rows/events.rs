@@ -5,10 +5,12 @@ use std::collections::BTreeSet;
 use glomers_check::Operation;
 use glomers_protocol::NodeId;
 use glomers_protocol::text::{escape, excerpt};
+use glomers_world::internal::Payload;
 use glomers_world::journal::Record;
 use glomers_world::{Connection, ConnectionEvent, Datagram, DatagramEvent, HostRole, Side};
 
 use super::payloads::{self, SHOWN_BYTES};
+use super::requests::Requests;
 use super::{Row, RowKind, RowSources, microseconds};
 use crate::plan::cluster_file::TEST;
 use crate::plan::cluster_file::definition::CHECK;
@@ -18,6 +20,8 @@ use crate::workloads::test_program::outcome;
 
 /// How much of a message's body is shown.
 const BODY_CHARS: usize = 1_000;
+/// How much of consecutive writes is kept.
+const MAX_DECODED_BYTES: usize = 16 << 20;
 
 /// Yields each row with its author: the host whose log lines of the same time precede the row.
 pub(super) struct Events<'a> {
@@ -30,6 +34,8 @@ pub(super) struct Events<'a> {
     nodes: BTreeSet<NodeId>,
     /// The notice that follows the row at which the capture ends.
     notice: Option<Row>,
+    /// `None` without a test program.
+    requests: Option<Requests>,
 }
 
 impl Iterator for Events<'_> {
@@ -41,7 +47,11 @@ impl Iterator for Events<'_> {
         }
         loop {
             let (event, was_open) = (self.next_event()?, self.sources.payloads.is_open());
-            let Some(row) = self.row(&event) else { continue };
+            let row = self.row(&event);
+            if let Some(requests) = &mut self.requests {
+                requests.observe(&event, row.as_ref());
+            }
+            let Some(row) = row else { continue };
             let time_us =
                 microseconds(event.position.world_time) - microseconds(self.sources.origin);
             let timed =
@@ -66,7 +76,16 @@ impl<'a> Events<'a> {
         sources: RowSources<'a>,
     ) -> Self {
         let reader = if sources.has_messages { Reader::default() } else { Reader::without_fates() };
-        Self { records, reader, sources, peeked: None, nodes: BTreeSet::new(), notice: None }
+        let requests = (glomers_world::HAS_SUPERVISOR && sources.has_test).then(Requests::default);
+        Self {
+            records,
+            reader,
+            sources,
+            requests,
+            peeked: None,
+            nodes: BTreeSet::new(),
+            notice: None,
+        }
     }
 
     fn next_event(&mut self) -> Option<Event> {
@@ -117,7 +136,7 @@ impl<'a> Events<'a> {
         while let Some(bytes) = next {
             total += u64::from(bytes);
             data.extend(self.sources.payloads.take(bytes).unwrap_or_default());
-            data.truncate(SHOWN_BYTES);
+            data.truncate(MAX_DECODED_BYTES);
             let event = self.next_event();
             next = event.as_ref().and_then(|event| match &event.kind {
                 EventKind::Connection(other, ConnectionEvent::Sent { from: side, bytes, .. })
@@ -131,8 +150,16 @@ impl<'a> Events<'a> {
             self.peeked = event.filter(|_| next.is_none());
         }
         let kind = if from == Side::Initiator { RowKind::Request } else { RowKind::Reply };
-        let hosts = [connection.host(from), connection.host(from.peer())];
-        Row { payload_bytes: Some(total), ..between(hosts, kind, payloads::describe(&data, total)) }
+        let [src, dest] = [connection.host(from), connection.host(from.peer())];
+        let text = payloads::describe(&data[..data.len().min(SHOWN_BYTES)], total);
+        let mut row = Row { payload_bytes: Some(total), ..between([src, dest], kind, text) };
+        // No stream can be decoded after a gap.
+        self.requests.take_if(|_| data.len() as u64 != total);
+        if let Some(requests) = &mut self.requests {
+            let (time, connection) = (first.position.world_time, Some((connection.number, from)));
+            requests.annotate(&mut row, &Payload { time, src, dest, connection, data: &data });
+        }
+        row
     }
 
     fn of_datagram(&mut self, datagram: &Datagram, change: &DatagramEvent) -> Option<Row> {
