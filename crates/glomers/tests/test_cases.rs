@@ -6,17 +6,17 @@ use serde_json::Value;
 
 use crate::support::{Ended, Sandbox, compile, has_virtual_time};
 
-const API: &str = "[host.api]\nrun = './bank api'\nready.port = 7000";
+pub(crate) const API: &str = "[host.api]\nrun = './bank api'\nready.port = 7000";
 const MAILER: &str = "[host.mailer]\nrun = './bank mailer'";
 
-fn build(sandbox: &Sandbox, traits: &str) {
+pub(crate) fn build(sandbox: &Sandbox, traits: &str) {
     sandbox.write("shop.h", include_str!("nodes/shop.h"));
     sandbox.write("bank.c", format!("#define TRAITS {traits:?}\n{}", include_str!("nodes/bank.c")));
     compile(sandbox.path(), "cc -w -o bank bank.c");
 }
 
 /// `bank.c` with these traits and cases. `keys` follow those of the test.
-fn bank(traits: &str, cases: &str, keys: &str) -> Option<Sandbox> {
+pub(crate) fn bank(traits: &str, cases: &str, keys: &str) -> Option<Sandbox> {
     let sandbox = has_virtual_time().then(Sandbox::new)?;
     build(&sandbox, traits);
     let store = "[host.store]\nrun = './bank store'\nready.port = 7000";
@@ -27,7 +27,7 @@ fn bank(traits: &str, cases: &str, keys: &str) -> Option<Sandbox> {
     Some(sandbox)
 }
 
-fn sweep(sandbox: &Sandbox, seeds: u64, options: &str) -> Ended {
+pub(crate) fn sweep(sandbox: &Sandbox, seeds: u64, options: &str) -> Ended {
     sandbox.glomers(format!("sweep bank.toml --strategy points --seeds 0..{seeds} {options}"))
 }
 
@@ -71,7 +71,7 @@ fn an_accepted_error_hides_no_other_answer() {
     }
     let file =
         fs::read_to_string(sandbox.path().join("bank.accepted.toml")).expect("it is written");
-    assert_eq!(file.matches("message = \"got 7, not 101\"").count(), 1, "{file}");
+    assert_eq!(file.matches("assertions = [\"got 7, not 101\"]").count(), 1, "{file}");
     sweep(&sandbox, 2, "").expect_code(0).expect_said(&["2 accepted"]);
     sandbox.glomers("replay").expect_code(0);
 
@@ -97,7 +97,7 @@ fn leftovers_are_no_bug_and_a_clash_needs_review_once() {
     let plain = || sandbox.glomers("sweep bank.toml --seeds 0..3");
     plain().expect_code(2).expect_said(&["2 concurrent executions"]);
     sandbox.glomers("accept").expect_code(0);
-    plain().expect_code(0);
+    plain().expect_code(0).expect_said(&["1 × fails concurrently with itself"]);
 }
 
 #[test]

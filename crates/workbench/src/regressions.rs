@@ -22,7 +22,7 @@ use glomers_world::Latency;
 
 pub use self::calibration::Calibration;
 use self::kept_fault::{KeptFault, Targets};
-use self::seed::{Outcome, Seed};
+use self::seed::{EFFECT, Outcome, Seed, without_accepted};
 use crate::executor::{ExecuteError, Executor, Finished, Job};
 use crate::plan::Plan;
 use crate::plan::service::TestRule;
@@ -32,6 +32,7 @@ use crate::search::judge::{Policy, Run, judge};
 use crate::search::shorter::later_seeds;
 use crate::search::sweep::probe::baseline::ProbeError;
 use crate::search::sweep::probe::profile::TestProfile;
+use crate::search::sweep::{SeedResult, Verdict};
 use crate::verdict::{Conclusion, Failure};
 
 /// The folder's name in a project.
@@ -185,14 +186,20 @@ impl Regression {
         };
         let (first, policy) =
             (execute(self.replay.checked().clone())?, Policy::of_replay(&self.replay));
-        let Run { plan, conclusion, record: history } = judge(first, policy, &execute)?.into_run();
+        let judged = judge(first, policy, &execute)?;
+        let reported = without_accepted(SeedResult::of(0, &judged, false), &judged.run().plan);
+        let Run { plan, conclusion, record: history } = judged.into_run();
         let finished = Finished { conclusion, history };
         let (is_turned_away, run) = (is_turned_away(&finished), finished.conclusion);
+        let failure = kept_failure(&run);
         let result = |validity, sentence| {
             let plan = (plan != *self.replay.checked()).then(|| Box::new(plan.clone().into_plan()));
             let result = RegressionResult { plan, ..RegressionResult::new(validity, sentence) };
-            Ok((result, run.failure.clone()))
+            Ok((result, failure.clone()))
         };
+        if reported.validity == Verdict::Valid {
+            return result(Validity::Valid, reported.sentence);
+        }
         if passes(&run) {
             return result(Validity::Valid, run.sentence);
         }
@@ -334,7 +341,15 @@ pub fn read(folder: &Path) -> Result<Vec<Regression>, RegressionError> {
 /// Whether a replayed run shows that its bug is still there. An inconclusive run does not, because
 /// correct nodes may fail it too. That does not make it pass: see [`Regression::run`].
 pub fn fails(conclusion: &Conclusion) -> bool {
-    conclusion.is_aborted || (conclusion.failure.is_some() && !conclusion.is_inconclusive())
+    conclusion.is_aborted || (kept_failure(conclusion).is_some() && !conclusion.is_inconclusive())
+}
+
+/// An effect on data that needs review counts as a failure, since keeping it declares it a bug.
+pub(crate) fn kept_failure(run: &Conclusion) -> Option<Failure> {
+    let test = &run.facts.account.test;
+    let mut results = test.failures().map(|failure| &failure.result).chain(&test.unseen);
+    let has_effect = results.any(|result| result.counts() && result.effect().is_some());
+    run.failure.clone().or_else(|| has_effect.then(|| Failure::of(&[EFFECT])))
 }
 
 /// Whether a run is valid, or served all its operations but is too short for the checker.

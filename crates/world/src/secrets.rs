@@ -4,6 +4,7 @@
 //! words. Credentials are removed at those two sources, so no report has to know about them.
 
 use memchr::memmem;
+use serde::{Deserialize, Serialize};
 
 /// A variable with one of these in its name is a credential.
 const NAMES: [&str; 8] = ["auth", "cookie", "credential", "key", "pass", "pwd", "secret", "token"];
@@ -31,8 +32,8 @@ const INTRODUCTIONS: [&str; 17] = [
 const MIN_BYTES: usize = 6;
 const MAX_WORD_BYTES: usize = 10;
 
-/// The credentials in the environment of a run's hosts.
-#[derive(Debug, Clone, Default)]
+/// The credentials in the environment of a run's hosts, the longest first.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Secrets(Vec<String>);
 
 impl Secrets {
@@ -46,12 +47,20 @@ impl Secrets {
         let is_location = value.starts_with('/') || value.contains("://");
         let named = pairs.chain((!is_location).then_some((name, value)));
         for secret in named.filter(|(name, _)| is_secret(name)).map(|it| it.1).chain(in_url) {
-            let is_word = secret.len() <= MAX_WORD_BYTES
-                && (secret.bytes().all(|it| it.is_ascii_lowercase())
-                    || secret.parse::<u64>().is_ok());
-            if secret.len() >= MIN_BYTES && !is_word && !self.0.iter().any(|it| it == secret) {
-                self.0.push(secret.to_owned());
-            }
+            // Output is read line by line, and a test may print a value as a string literal.
+            let literal = serde_json::Value::from(secret).to_string();
+            let forms = [secret, &literal[1..literal.len() - 1]];
+            forms.into_iter().chain(secret.lines().map(str::trim)).for_each(|it| self.add(it));
+        }
+    }
+
+    fn add(&mut self, secret: &str) {
+        let is_word = secret.len() <= MAX_WORD_BYTES
+            && (secret.bytes().all(|it| it.is_ascii_lowercase()) || secret.parse::<u64>().is_ok());
+        if secret.len() >= MIN_BYTES && !is_word && !self.0.iter().any(|it| it == secret) {
+            // Masking a part of a longer credential first would leave the rest of it.
+            let index = self.0.partition_point(|other| other.len() >= secret.len());
+            self.0.insert(index, secret.to_owned());
         }
     }
 
@@ -113,6 +122,19 @@ mod tests {
             secrets.add_variable(name, value);
             secrets.mask(&mut text);
             assert_eq!(String::from_utf8_lossy(&text), expected);
+        }
+    }
+
+    #[test]
+    fn a_credential_is_masked_in_each_form() {
+        let mut secrets = Secrets::default();
+        for value in ["Walrus1", "Walrus1-Kettle", "plum\"tree", "BEGIN\n  Teapot42\nEND"] {
+            secrets.add_variable("TOKEN", value);
+        }
+        for printed in ["Walrus1-Kettle", r#"plum\"tree"#, "Teapot42"] {
+            let mut text = Vec::from(printed);
+            secrets.mask(&mut text);
+            assert!(text.iter().all(|byte| *byte == b'*'), "{printed}");
         }
     }
 

@@ -9,6 +9,7 @@ use glomers_workbench::executor::ExecuteError;
 use glomers_workbench::internal::Accepted;
 use glomers_workbench::plan::document::Mistake;
 use glomers_workbench::plan::{ClusterFile, Plan};
+use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::run::cluster::LINK_FAULTS;
 use glomers_workbench::run::servers::{self, PrepareError};
 
@@ -48,9 +49,9 @@ pub(super) fn read(path: &Path, arguments: &[String]) -> Result<ClusterFile, Cli
     Ok(file)
 }
 
-/// The file with the accepted failures of a cluster file's test.
+/// The file with the accepted failures of a cluster file.
 pub(super) fn accepted_path(cluster: &Path) -> PathBuf {
-    cluster.with_extension("accepted.toml")
+    cluster.with_extension(Accepted::EXTENSION)
 }
 
 /// The text and the entries of that file. Both are empty if there is none.
@@ -61,6 +62,16 @@ pub(super) fn read_accepted(cluster: &Path) -> Result<(String, Vec<Accepted>), C
         .map_err(|error| CliError::Arguments(format!("can't read {}: {error}.", shown(&path))))?;
     let entries = Accepted::parse(&text).map_err(|it| CliError::Arguments(located(&path, &it)))?;
     Ok((text, entries))
+}
+
+/// The plan with these accepted failures in place of its own.
+pub(super) fn with_accepted(
+    plan: CheckedPlan,
+    entries: &[Accepted],
+) -> Result<CheckedPlan, CliError> {
+    let Some(mut file) = plan.cluster.clone() else { return Ok(plan) };
+    file.accepted = entries.to_vec();
+    Ok(plan.with_cluster(file)?)
 }
 
 /// Checks a file for the nodes of `plan`, and runs its `prepare` commands.

@@ -57,7 +57,7 @@ pub(super) enum Command {
     Test(Box<test::TestArguments>),
     /// Run a test with many seeds and group the failures.
     Sweep(Box<sweep::SweepArguments>),
-    /// Accept failed test cases of the latest sweep as harmless.
+    /// Accept rows of the latest sweep as harmless or known.
     Accept(accept::AcceptArguments),
     /// Compare two programs under the same operations and faults.
     Diff(Box<diff::DiffArguments>),

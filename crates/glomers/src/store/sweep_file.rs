@@ -50,7 +50,7 @@ pub(crate) struct Header {
     /// The strategies, for the table of a merged sweep.
     #[serde(default)]
     pub(crate) roster: Roster,
-    /// The cluster file of a test program, relative to the working directory if it is below that.
+    /// The cluster file, relative to the working directory if it is below that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) cluster: Option<PathBuf>,
 }
@@ -91,7 +91,6 @@ impl TestIdentity {
             "drawn": limits.swarm,
             // A cluster file counts as the program. Its path may differ between machines.
             "plan": Plan { seed: 0, cluster: None, ..plan.clone() },
-            "accepted": plan.cluster.as_ref().map(|file| &file.accepted),
             "search": limits,
         })))
     }

@@ -75,7 +75,10 @@ static int expect(long expected, const char *request, long id) {
     int is_answered = fd != FAILED && dprintf(fd, request, id) > 0 && receive(fd, line);
     close(fd);
     if (!*failure && !is_answered) strcpy(failure, "no answer");
-    if (!*failure && atol(line) != expected) sprintf(failure, "got %s, not %ld", line, expected);
+    if (!*failure && atol(line) != expected) {
+        int length = has("names") ? sprintf(failure, "account %ld: ", id) : 0;
+        sprintf(failure + length, "got %s, not %ld", line, expected);
+    }
     is_locked = *failure && has("keeps-mutex");
     return !*failure;
 }

@@ -1,14 +1,22 @@
 //! What can become of a test case under a fault, and why.
 
+mod assertion;
 mod cause;
 mod ruling;
+#[cfg(test)]
+pub(crate) mod samples;
+mod template;
+
+use std::path::Path;
 
 use glomers_check::Validity;
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::assertion::Assertion;
 pub(crate) use self::cause::{Cause, Effect, Extent, Write, WriteOutcome};
 pub use self::ruling::Ruling;
 pub(crate) use self::ruling::{FailureId, Flaw, Reason};
+pub(crate) use self::template::Template;
 use crate::similarity::signature;
 
 /// The outcome of a case that has met a fault, the most serious first.
@@ -58,9 +66,12 @@ pub struct CaseResult {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) cause: Option<Cause>,
     pub(crate) case: String,
-    /// Empty if it passed, or if no assertion has seen its effect.
+    /// A summary. Empty if it passed, or if no assertion has seen its effect.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) message: String,
+    /// The whole message. Histories and the results of earlier versions have only its summary.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) assertion: Option<Assertion>,
     /// Whether it ran after the recovery.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_final: bool,
@@ -79,6 +90,7 @@ impl CaseResult {
             cause: None,
             case: case.to_owned(),
             message: String::new(),
+            assertion: None,
             is_final: false,
         }
     }
@@ -98,6 +110,32 @@ impl CaseResult {
         Self::is_name(&self.case)
     }
 
+    /// Whether it is wrong or needs review.
+    pub(crate) fn counts(&self) -> bool {
+        self.reason.verdict().validity() != Validity::Valid
+    }
+
+    pub(crate) fn effect(&self) -> Option<&Effect> {
+        self.cause.as_ref()?.effect()
+    }
+
+    /// Adds the whole message, which is empty if the runner gave none. `directory` is that of the
+    /// cluster file.
+    pub(crate) fn set_text(&mut self, text: &str, directory: &Path) {
+        let text = if text.is_empty() { &self.message } else { text };
+        self.assertion = Some(Assertion::new(text, directory));
+    }
+
+    /// As much of its message as is known.
+    pub(crate) fn text(&self) -> &str {
+        self.assertion.as_ref().map_or(&self.message, |assertion| &assertion.text)
+    }
+
+    /// What its message is in any seed.
+    pub(crate) fn template(&self) -> Template {
+        self.assertion.as_ref().map_or_else(|| signature(&self.message).into(), Assertion::template)
+    }
+
     /// The sentences that justify its verdict.
     pub(crate) fn explanation(&self) -> String {
         let reason = self.reason.sentence();
@@ -107,7 +145,11 @@ impl CaseResult {
     /// The rest of a sentence that begins with "The test".
     pub(crate) fn outcome(&self) -> String {
         let Self { case, message, .. } = self;
-        if self.is_named() { format!("failed in {case}: {message}") } else { message.clone() }
+        match self.effect().filter(|_| message.is_empty()) {
+            Some(effect) => format!("did not notice that {}.", effect.headline()),
+            None if self.is_named() => format!("failed in {case}: {message}"),
+            None => message.clone(),
+        }
     }
 
     /// Whether it is the same failure of the same case, apart from its identifiers.

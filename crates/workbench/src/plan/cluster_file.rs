@@ -134,7 +134,8 @@ impl ClusterFile {
     pub(crate) fn test_options(&self) -> Option<TestOptions> {
         match self.parse().ok()?.driver {
             Driver::Test(options) => {
-                Some(TestOptions { accepted: self.accepted.clone(), ..options })
+                let directory = self.directory().to_owned();
+                Some(TestOptions { accepted: self.accepted.clone(), directory, ..options })
             }
             Driver::Clients(_) => None,
         }

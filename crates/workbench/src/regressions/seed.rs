@@ -6,10 +6,14 @@ use glomers_node::Time;
 
 use crate::executor::{ExecuteError, Executor};
 use crate::plan::Plan;
+use crate::plan::cluster_file::accepted::Tracing;
 use crate::run::CheckedPlan;
 use crate::search::judge::{Run, judge_plan};
 use crate::search::sweep::{SeedResult, Verdict};
 use crate::verdict::Failure;
+
+/// The kind of a kept effect on data that no assertion has proven wrong.
+pub(super) const EFFECT: &str = "effect";
 
 /// A seed that has run.
 pub(super) struct Seed {
@@ -33,6 +37,13 @@ pub(super) enum Outcome {
     Missed,
 }
 
+/// The result as a sweep would report it.
+pub(super) fn without_accepted(result: SeedResult, plan: &Plan) -> SeedResult {
+    let Some(file) = &plan.cluster else { return result };
+    let tracing = if plan.load.is_planned { Tracing::Done } else { Tracing::Unreliable };
+    result.accept(&file.accepted, tracing)
+}
+
 impl Seed {
     pub(super) fn run(
         plan: Plan,
@@ -41,10 +52,12 @@ impl Seed {
     ) -> Result<Self, ExecuteError> {
         let (seed, judged) = (plan.seed, judge_plan(plan, executor)?);
         // A kept test does not record who chose its load.
-        let result = SeedResult::of(seed, &judged, false);
+        let result = without_accepted(SeedResult::of(seed, &judged, false), &judged.run().plan);
         let Run { plan, conclusion: run, .. } = judged.into_run();
         let is_missed = plan.load.is_planned && run.facts.account.has_missed_trigger();
+        let has_effect = result.cases.iter().any(|case| case.counts() && case.effect().is_some());
         let outcome = match &result.failure {
+            _ if has_effect && kept.signs() == [EFFECT] => Outcome::SameFailure,
             Some(failure) if kept.recurs_in(failure) => Outcome::SameFailure,
             Some(_) => Outcome::OtherFailure,
             None if result.validity == Verdict::Valid && is_missed => Outcome::Missed,

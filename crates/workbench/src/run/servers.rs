@@ -169,6 +169,9 @@ impl Servers {
         for command in &mut commands {
             command.probe.take_if(|_| self.are_ready);
             command.is_deployed = self.has_deploys;
+            if command.timeout.is_some() {
+                command.secrets.clone_from(&self.masked);
+            }
         }
         if !launcher.directory.exists() {
             let is_unprivileged = commands.iter().any(|command| command.is_unprivileged);

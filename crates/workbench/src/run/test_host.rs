@@ -168,6 +168,7 @@ impl TestHost {
         let follows_failure = self.record.cases.iter().any(CaseRun::has_failed);
         let mut results = Vec::new();
         for failure in cases.iter_mut().flat_map(|case| &mut case.failures) {
+            failure.result.set_text(&failure.text, &options.directory);
             failure.result.reason = failure.screen(&self.rules, options, follows_failure);
             results.push(failure.result.clone());
         }

@@ -8,13 +8,15 @@
 //! - `strategies`: the table of the ways to look for bugs; `turn` and `swarm`: their shared steps;
 //! - `behavior`: what a run did, as a set of features, and an estimate of what is still unseen;
 //! - `goals`: the nodes' assertions that must hold in at least one run;
-//! - `cases`: the verdicts on a test program's cases, and the rows to review;
+//! - `cases`: the verdicts on a test program's cases; `problems`: a seed's other failures;
+//! - `reruns`: what varies in a message; `rows`: the failures by cause; `acceptance`: their filter;
 //! - `doubts`: the seeds that are unknown, or valid only with an excuse;
 //! - `report`: the failures in groups, and the verdict; `effects`: what each strategy did;
 //! - `coverage` and `grid`: the planned runs that were tried;
 //! - `episodes`: the order of the attacks on recoveries, and which were tried;
 //! - `released`: sweeps of a plan without a probe.
 
+pub(crate) mod acceptance;
 mod behavior;
 pub(crate) mod campaign;
 pub(crate) mod cases;
@@ -26,9 +28,12 @@ mod goals;
 pub(crate) mod grid;
 pub(crate) mod limits;
 pub(crate) mod probe;
+pub(crate) mod problems;
 mod promise;
 mod released;
 pub(crate) mod report;
+mod reruns;
+pub(crate) mod rows;
 mod seed;
 mod setup;
 pub(crate) mod strategies;
@@ -48,6 +53,7 @@ use self::coverage::ServiceResult;
 use self::episodes::EpisodeCoverage;
 pub use self::goals::Goals;
 pub use self::limits::Swarm;
+use self::problems::Problem;
 pub use self::released::{sweep, vary, with_default_faults};
 pub use self::report::{Group, Report};
 pub use self::seed::Seed;
@@ -133,6 +139,9 @@ pub struct SeedResult {
     /// The cases of a test program that met a fault, or failed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cases: Vec<CaseResult>,
+    /// What else keeps the run of a cluster from being valid.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub problems: Vec<Problem>,
     /// What would decide the run, or rule out a choice that its failure may need.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -194,11 +203,18 @@ impl SeedResult {
         Self { variation, behaviour: behavior, ..Self::of_run(seed, conclusion, is_varied) }
     }
 
-    /// The result of a seed. No search makes one in another way, or changes its verdict.
+    /// The result of a seed. No search makes one in another way, and only the accepted failures
+    /// change its verdict.
     pub(crate) fn of<T>(seed: u64, judged: &Judged<T>, is_varied: bool) -> Self {
         let result = Self::of_run(seed, &judged.run().conclusion, is_varied);
         let has_waited = judged.replacement() == Some(&Replacement::LongerWait);
         Self { recovered_slowly: has_waited && result.validity == Verdict::Valid, ..result }
+    }
+
+    /// Its cases, without the wrong ones of an unknown seed. A limit of virtual time may have
+    /// caused those.
+    fn proven_cases(&self) -> impl Iterator<Item = &CaseResult> {
+        self.cases.iter().filter(|case| case.reason.verdict().validity() <= self.validity.into())
     }
 
     fn of_run(seed: u64, conclusion: &Conclusion, is_varied: bool) -> Self {
@@ -219,10 +235,12 @@ impl SeedResult {
         let hint = conclusion
             .all_findings()
             .find(|it| is_undecided_test && it.remark == Some(RemarkKind::Hint));
+        let cases = cases::of(account);
         Self {
             service: None,
             episodes: None,
-            cases: cases::of(account),
+            problems: problems::of(conclusion, &cases),
+            cases,
             recovered_slowly: false,
             commands: account.commands.clone(),
             symptom: conclusion.failure.as_ref().and_then(|failure| failure.symptom.clone()),

@@ -24,7 +24,7 @@ pub struct Outcome {
     /// The reason for each part that has no checker, and is not valid.
     pub(super) errors: Vec<(Part, String)>,
     /// The kinds of `findings`.
-    pub(super) failure: Failure,
+    pub(crate) failure: Failure,
     /// See [`Conclusion::excused`](super::Conclusion::excused).
     pub(super) excused: Option<Failure>,
     /// For each limit of virtual time, whether a finding names it.

@@ -4,7 +4,7 @@ use std::fs;
 
 use clap::Args;
 use glomers_protocol::text::escape;
-use glomers_workbench::internal::CaseVerdict;
+use glomers_workbench::internal::{Accepted, CaseRow, CaseVerdict};
 
 use crate::cli::args::store::StoreArgument;
 use crate::cli::cluster::{accepted_path, read_accepted};
@@ -15,60 +15,155 @@ use crate::store::rows::LatestRows;
 use crate::text::shell;
 
 const HEADER: &str = "\
-# Failures of the test under faults that are not bugs. `glomers accept` adds them.
-# In a message, # stands for an identifier. In a message or a case, … stands for any text.
+# Failures that are harmless or known. `glomers accept` adds them.
+# <*> stands for one value that varies from run to run.
 ";
 
 /// The options of `glomers accept`.
 #[derive(Debug, Args)]
 pub(crate) struct AcceptArguments {
-    /// The numbers of the rows [default: all that need review]. A wrong row is accepted only by its
-    /// number.
+    /// The names or numbers of the rows [default: all that need review, except effects on data].
     #[arg(value_name = "ROW", value_delimiter = ',')]
-    rows: Vec<usize>,
+    rows: Vec<String>,
 
     #[command(flatten)]
     store: StoreArgument,
 }
 
+/// A row, with its number in its report.
+type Numbered<'a> = (usize, &'a CaseRow);
+
 impl AcceptArguments {
     pub(crate) fn run(self) -> Result<ExitStatus, CliError> {
-        let refusal = |problem: String| CliError::Arguments(escape(&problem).into_owned());
-        let LatestRows { cluster, rows } = LatestRows::read(&self.store.path).map_err(|_| {
-            let store = shell::path(&self.store.path);
-            refusal(format!("{store} has no rows. Sweep a cluster file with a [test] first."))
-        })?;
-        if let Some(number) = self.rows.iter().find(|it| !(1..=rows.len()).contains(it)) {
-            return Err(refusal(format!("the latest sweep has no row {number}.")));
-        }
-        if !cluster.is_file() {
-            return Err(refusal(format!(
-                "can't find the sweep's cluster file {}.",
-                shell::path(&cluster)
-            )));
-        }
-        let (old, known) = read_accepted(&cluster)?;
-        let (mut added, mut report) = (String::new(), String::new());
-        for (number, row) in (1..).zip(&rows) {
-            let is_chosen = self.rows.contains(&number)
-                || self.rows.is_empty() && row.verdict == CaseVerdict::Review;
-            let new =
-                Vec::from_iter(row.entries.iter().filter(|it| is_chosen && !known.contains(it)));
-            if !new.is_empty() {
-                report += &format!("Accepted row {number}: {}\n", escape(&row.message));
+        let latest = self.read_rows()?;
+        let (old, mut known) = read_accepted(&latest.cluster)?;
+        let (mut report, mut added) = (String::new(), String::new());
+        for (number, row) in self.choose(&latest, &known)? {
+            if !is_accepted(row, &known) {
+                report += &announcement(number, row);
+                added += &add_entries(row, &mut known);
             }
-            added.extend(new.iter().map(|entry| format!("\n# {}\n{entry}", escape(&row.fault))));
         }
-        let path = accepted_path(&cluster);
         if added.is_empty() {
-            report += "Nothing new needs review. To accept a wrong row, give its number.\n";
+            report += "Nothing new was accepted.\n";
         } else {
-            let shown = shell::path(&path);
-            fs::write(&path, [if old.is_empty() { HEADER } else { &old }, &added].concat())
-                .map_err(|error| refusal(format!("can't write {shown}: {error}.")))?;
-            report += &format!("\nCommit {}. Later sweeps report only new rows.\n", escape(&shown));
+            let path = accepted_path(&latest.cluster);
+            let (shown, header) = (shell::path(&path), if old.is_empty() { HEADER } else { "" });
+            fs::write(&path, [&old, header, &added].concat())
+                .map_err(|error| refusal(&format!("can't write {shown}: {error}.")))?;
+            output::print(&format!("{report}\nAdded to {}:\n\n", escape(&shown)))?;
+            output::print_document([header, &added].concat().trim_start())?;
+            report = format!("\nCommit {}. Later sweeps report only new rows.\n", escape(&shown));
+        }
+        if self.rows.is_empty() {
+            report += &describe_remaining(&latest.rows, &known);
         }
         output::print(&report)?;
-        Ok(ExitStatus::of(glomers_check::Validity::Valid))
+        Ok(ExitStatus::Valid)
     }
+
+    fn read_rows(&self) -> Result<LatestRows, CliError> {
+        let store = shell::path(&self.store.path);
+        let latest = LatestRows::read(&self.store.path).map_err(|_| {
+            refusal(&format!(
+                "{store} has no rows. First sweep a cluster file, or merge its shards."
+            ))
+        })?;
+        if !latest.cluster.is_file() {
+            let cluster = shell::path(&latest.cluster);
+            return Err(refusal(&format!("can't find the sweep's cluster file {cluster}.")));
+        }
+        Ok(latest)
+    }
+
+    fn choose<'a>(
+        &self,
+        latest: &'a LatestRows,
+        known: &[Accepted],
+    ) -> Result<Vec<Numbered<'a>>, CliError> {
+        if self.rows.is_empty() {
+            let is_default =
+                |row: &CaseRow| row.verdict == CaseVerdict::Review && !row.has_effect();
+            return Ok((1..).zip(&latest.rows).filter(|(_, row)| is_default(row)).collect());
+        }
+        let mut chosen = Vec::new();
+        for word in &self.rows {
+            chosen.extend(find(word, latest, known)?);
+        }
+        Ok(chosen)
+    }
+}
+
+/// The row with this name or number, in each report that the user may have read it in.
+fn find<'a>(
+    word: &str,
+    latest: &'a LatestRows,
+    known: &[Accepted],
+) -> Result<Vec<Numbered<'a>>, CliError> {
+    let number = word.parse::<usize>().ok();
+    let is_meant =
+        |it: &Numbered<'_>| Some(it.0) == number || !word.is_empty() && it.1.name == word;
+    let current = (1..).zip(&latest.rows).find(is_meant);
+    let earlier = latest.earlier_rows().find(is_meant).filter(|it| !is_accepted(it.1, known));
+    let problem = match (current, earlier.filter(|_| number.is_some())) {
+        (Some((_, current)), Some((_, earlier))) if current.name != earlier.name => format!(
+            "row {word} is {} in the latest sweep, but {} in the longer sweep before it. Give the \
+             row's name instead.",
+            label(current),
+            label(earlier)
+        ),
+        (None, Some((_, earlier))) => format!(
+            "the latest sweep has no row {word}. In the longer sweep before it, that is {}. Give \
+             the row's name instead.",
+            label(earlier)
+        ),
+        (None, None) if earlier.is_none() => format!("the latest sweep has no row {word}."),
+        _ => return Ok(earlier.into_iter().chain(current).collect()),
+    };
+    Err(refusal(&problem))
+}
+
+fn is_accepted(row: &CaseRow, known: &[Accepted]) -> bool {
+    row.entries.iter().all(|entry| known.contains(entry))
+}
+
+fn announcement(number: usize, row: &CaseRow) -> String {
+    let is_short = row.headline().len() <= row.title().len();
+    let cause = if is_short { row.headline() } else { row.title() };
+    let caveat = match row.verdict {
+        CaseVerdict::Wrong => "  This row is wrong, so sweeps will pass despite a known bug.\n",
+        _ => "",
+    };
+    format!("Accepted row {number}: {}\n{caveat}", escape(&cause))
+}
+
+/// Adds the new entries of a row to `known`, and returns their text.
+fn add_entries(row: &CaseRow, known: &mut Vec<Accepted>) -> String {
+    let comment = [&*row.name, &row.fault].join(": ");
+    let mut text = String::new();
+    for entry in &row.entries {
+        if !known.contains(entry) {
+            text += &format!("\n# {}\n{entry}", escape(comment.trim_matches([':', ' '])));
+            known.push(entry.clone());
+        }
+    }
+    text
+}
+
+fn describe_remaining(rows: &[CaseRow], known: &[Accepted]) -> String {
+    let remaining = (1..).zip(rows).filter(|(_, row)| !is_accepted(row, known));
+    let line = |(number, row): Numbered<'_>| format!("  row {number}: {}\n", escape(&label(row)));
+    let lines = String::from_iter(remaining.map(line));
+    if lines.is_empty() {
+        return lines;
+    }
+    format!("\nA wrong row or an effect on data is accepted only by its name or number:\n{lines}")
+}
+
+fn label(row: &CaseRow) -> String {
+    format!("{} ({})", row.name, row.title())
+}
+
+fn refusal(problem: &str) -> CliError {
+    CliError::Arguments(escape(problem).into_owned())
 }

@@ -8,7 +8,7 @@ use clap::Args;
 use glomers_check::Mode;
 use glomers_protocol::text::{count, escape_lines};
 use glomers_workbench::executor::Finished;
-use glomers_workbench::internal::KeptFault;
+use glomers_workbench::internal::{KeptFault, kept_failure};
 use glomers_workbench::plan::span::Span;
 use glomers_workbench::regressions::{self, Calibration, FOLDER, fails};
 use glomers_workbench::run::replay::Replay;
@@ -70,8 +70,9 @@ impl KeepArguments {
             bar.show(0, format!("measuring the search: {hits} of {tried} seeds fail"));
         };
         // A run that was aborted without a verdict has no failure to search for.
-        let max_seeds = conclusion.failure.as_ref().map_or(0, |_| self.max_seeds);
-        let failure = conclusion.failure.clone().unwrap_or_default();
+        let failure = kept_failure(&conclusion);
+        let max_seeds = failure.as_ref().map_or(0, |_| self.max_seeds);
+        let failure = failure.unwrap_or_default();
         let calibration = Calibration::measure(&replay, &failure, max_seeds, &executor, progress)?;
         drop(bar);
         let search = describe_search(&calibration, stopwatch.elapsed());

@@ -1,18 +1,21 @@
 //! `glomers merge`: the results of a sweep's shards as one report.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
-use glomers_protocol::text::count;
+use glomers_protocol::text::{count, escape};
+use glomers_workbench::internal::Acceptance;
 
 use super::sweep::summary::Summary;
 use super::sweep::{replay_commands, total};
 use crate::cli::args::store::StoreArgument;
+use crate::cli::cluster::read_accepted;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
 use crate::cli::terminal::verdict::Format;
 use crate::store::sweep_file::{Collected, Header, list_ranges};
+use crate::text::shell;
 
 /// The options of `glomers merge`.
 #[derive(Debug, Args)]
@@ -36,7 +39,7 @@ impl MergeArguments {
             collected.read(file)?;
         }
         let missing = collected.missing();
-        let Collected { results, header, damaged, .. } = collected;
+        let Collected { mut results, header, damaged, .. } = collected;
         if damaged > 0 {
             let lines = count(damaged, "line");
             output::note(&format!("warning: {lines} could not be read. Was a process killed?"));
@@ -71,19 +74,22 @@ impl MergeArguments {
                 list_ranges(&missing)
             ));
         }
+        let cluster = header.as_ref().and_then(|it| it.cluster.clone());
+        let notes = acceptance(cluster.as_deref())?.apply_to(&mut results);
         let report = results.report().with_skipped(total(&missing));
         let seeds = report.results().iter().map(|it| it.seed..it.seed.saturating_add(1));
         let seeds = seeds.chain(missing).reduce(|a, b| a.start.min(b.start)..a.end.max(b.end));
+        let seeds = seeds.unwrap_or_default();
         let workload = header.as_ref().map_or("", Header::workload);
         let roster = header.as_ref().map(|it| it.roster.clone()).unwrap_or_default();
-        let mut summary =
-            Summary::of_sweep(workload, &seeds.unwrap_or_default(), &report, roster, 0);
+        let mut summary = Summary::of_sweep(workload, &seeds, &report, roster, 0);
+        summary.details += &notes;
         let argv = current.map(|header| header.argv.as_slice());
         summary.details.extend(argv.map(|argv| replay_commands(&report, argv)));
         summary.add_page(&report, header.iter().flat_map(|it| it.grids.clone()).collect(), argv);
         summary.print_details(self.format)?;
-        if let Some(cluster) = header.as_ref().and_then(|it| it.cluster.clone()) {
-            summary.offer_rows(cluster, &self.store.path).inspect(|advice| output::note(advice));
+        if let Some(cluster) = cluster {
+            summary.offer_rows(cluster, seeds, &self.store.path);
         }
         summary.store = Some(self.store.path);
         // Without this line, stdout is the same as that of a single process with `--out`.
@@ -93,4 +99,18 @@ impl MergeArguments {
         summary.publish_verdict(self.format)?;
         Ok(ExitStatus::of(summary.validity))
     }
+}
+
+/// The failures that are now accepted for the sweep's cluster file.
+fn acceptance(cluster: Option<&Path>) -> Result<Acceptance, CliError> {
+    let Some(cluster) = cluster else { return Ok(Acceptance::default()) };
+    let (_, entries) = read_accepted(cluster)?;
+    if entries.is_empty() && !cluster.exists() {
+        output::note(&format!(
+            "warning: can't find {}, so no failure counts as accepted. Merge in the directory in \
+             which the sweep ran.",
+            escape(&shell::path(cluster))
+        ));
+    }
+    Ok(Acceptance(entries))
 }

@@ -16,7 +16,9 @@ use clap::Args;
 use glomers_check::Mode;
 use glomers_protocol::text::{escape, escape_lines};
 use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::internal::{Campaign, Limits, ProbeError, STRATEGIES, Subject, probe};
+use glomers_workbench::internal::{
+    Acceptance, Campaign, Limits, ProbeError, STRATEGIES, Subject, probe,
+};
 use glomers_workbench::plan::{KillStorage, Plan};
 use glomers_workbench::search::sweep::Report;
 use glomers_world::internal::used_files;
@@ -25,13 +27,13 @@ use self::budget::{Budget, NO_END};
 use self::examples::MAX_STORED;
 use self::run::Test;
 use crate::cli::args::{Sources, limits, values};
-use crate::cli::baseline;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::settings::{Settings, TestDescription};
 use crate::cli::terminal::bar::Bar;
 use crate::cli::terminal::output;
 use crate::cli::terminal::verdict::Format;
+use crate::cli::{baseline, cluster};
 use crate::execution::shard::ShardArgument;
 use crate::store::sweep_file::TestIdentity;
 use crate::text::shell;
@@ -135,7 +137,10 @@ impl SweepArguments {
             return exhaustive::run(&plan, &settings, arrivals, self.format, self.quiet);
         }
         warn_about_one_seed(sources);
-        if self.out.is_some() {
+        let acceptance =
+            Acceptance(plan.cluster.iter().flat_map(|it| it.accepted.clone()).collect());
+        let plan = cluster::with_accepted(plan, &[])?;
+        if self.out.is_some() && plan.cluster.is_none() {
             sources.warn_unused(&["store"], "with --out, since no run is stored");
         }
         warn_about_unchecked_recovery(&plan, settings.mode);
@@ -161,7 +166,7 @@ impl SweepArguments {
         if !sources.has("seeds") && self.seed.is_none() {
             self.seeds.end = self.seeds.end.max(campaign.seeds_needed().min(MAX_DEFAULT_SEEDS));
         }
-        let test = Test { plan, campaign, settings, identity };
+        let test = Test { plan, campaign, settings, acceptance, identity };
         let swept = self.run_seeds(&test, budget)?;
         self.report(&test, swept)
     }

@@ -39,8 +39,7 @@ pub(super) struct Reader {
 impl Reader {
     /// Call it before the command starts. `results` is the path of its JUnit XML.
     pub(super) fn new(command: &ServerCommand, results: Option<String>) -> Self {
-        let mut secrets = Secrets::default();
-        command.variables.iter().for_each(|(name, value)| secrets.add_variable(name, value));
+        let secrets = command.secrets.clone();
         let results = results.map(|path| Results::watch(command.directory.as_deref(), path));
         Self { now_us: 0, secrets, results, tap: Tap::default(), go: Go::default() }
     }

@@ -5,6 +5,7 @@ use std::fs::{self, File};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
+use glomers_workbench::internal::Accepted;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
@@ -37,6 +38,7 @@ impl Inputs {
         let is_input = |path: &&PathBuf| {
             !OF_THE_MACHINE.iter().any(|it| path.starts_with(it))
                 && !own.iter().flatten().any(|it| it == *path)
+                && !is_accepted_file(path)
                 // Python derives these files from sources, which it looks up too.
                 && !path.iter().any(|name| name == "__pycache__")
         };
@@ -80,12 +82,18 @@ impl Inputs {
     }
 }
 
+/// A test's runner may come across that file, but no result depends on it.
+fn is_accepted_file(path: &Path) -> bool {
+    path.to_string_lossy().ends_with(&format!(".{}", Accepted::EXTENSION))
+}
+
 fn state(path: &Path) -> String {
     let mut hash = Sha256::new();
     if let Some(directory) = path.parent().filter(|_| path.file_stem() == Some("*".as_ref())) {
         let entries = fs::read_dir(directory).into_iter().flatten().flatten();
         let names: BTreeSet<PathBuf> = entries.map(|entry| entry.file_name().into()).collect();
-        for name in names.iter().filter(|name| name.extension() == path.extension()) {
+        let names = names.iter().filter(|name| !is_accepted_file(name));
+        for name in names.filter(|name| name.extension() == path.extension()) {
             hash.update([name.as_os_str().as_encoded_bytes(), b"/"].concat());
         }
     } else if let Some(Ok(mut file)) = path.is_file().then(|| File::open(path)) {

@@ -1,37 +1,109 @@
-//! The failures of a test that its user has declared harmless: the entries of the file beside the
-//! cluster file, and the texts of `allow-failure`.
+//! The failures that the user has declared harmless: the entries of the file beside the cluster
+//! file, and the texts of `allow-failure`.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
+use glomers_protocol::text::is_unprintable;
 use serde::{Deserialize, Serialize};
+use toml::Spanned;
 
-use crate::plan::cases::{CaseResult, CaseVerdict};
+use crate::plan::cases::{Assertion, CaseResult, CaseVerdict, Cause, Effect, Extent, Template};
 use crate::plan::document::Mistake;
 use crate::plan::suite::aliases;
 use crate::similarity::signature;
 
-/// One accepted failure. In its texts, `…` stands for any text. It displays as a table of the file.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+/// In a case and in a `message`, it stands for any text.
+const ANY_TEXT: char = '…';
+
+/// One accepted failure. It displays as a table of the file.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Accepted {
-    cases: Vec<String>,
-    message: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    effect: Option<AcceptedEffect>,
+    /// The request whose arrival makes the `assertions` fail.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    request: Option<String>,
+    /// Whole messages.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    assertions: BTreeSet<Template>,
+    /// In an entry with a cause, they matter only under [`Tracing::Unreliable`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cases: Option<Vec<String>>,
+    /// The summary of a message, whatever its cause. `#` stands for an identifier.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    message: Option<String>,
+    /// The exit or the violated assertion of a server.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    server: Option<Template>,
     /// Whether it also applies where control runs show that the case is wrong.
-    #[serde(default)]
     even_if_wrong: bool,
 }
 
-const ANY_TEXT: char = '…';
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct AcceptedEffect {
+    operation: String,
+    extent: Extent,
+    #[serde(rename = "acknowledged")]
+    is_acknowledged: bool,
+    /// Those that may be repeated or missing.
+    writes: BTreeSet<String>,
+}
+
+/// Whether the judge has looked for the cause of a failure.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Tracing {
+    Pending,
+    Done,
+    /// The run has no planned fault, so a failure may have a cause that the judge can't find.
+    Unreliable,
+}
 
 impl Accepted {
-    pub(crate) fn new(cases: Vec<String>, message: &str, verdict: CaseVerdict) -> Self {
-        Self { cases, message: signature(message), even_if_wrong: verdict == CaseVerdict::Wrong }
+    /// The extension of the file, whose name is otherwise that of its cluster file.
+    pub const EXTENSION: &str = "accepted.toml";
+
+    /// The entry for failures with the cause of the first one, each with its template.
+    pub(crate) fn of_failures(failures: &[(&CaseResult, &Template)], verdict: CaseVerdict) -> Self {
+        let mut entry = Self { even_if_wrong: verdict == CaseVerdict::Wrong, ..Self::default() };
+        let mut cases = BTreeSet::new();
+        for &(result, template) in failures {
+            match (&result.cause, &result.assertion) {
+                (Some(Cause::Effect(effect)), _) => entry.add_effect(effect),
+                (Some(Cause::Request(name)), _) => entry.request = Some(name.clone()),
+                (None, None) => entry.message = Some(signature(&result.message)),
+                (None, Some(_)) => {}
+            }
+            entry.assertions.extend(result.assertion.as_ref().map(|_| template.clone()));
+            cases.extend((!result.message.is_empty()).then(|| result.case.clone()));
+        }
+        Self { cases: (!cases.is_empty()).then(|| Vec::from_iter(cases)), ..entry }
+    }
+
+    fn add_effect(&mut self, effect: &Effect) {
+        let accepted = self.effect.get_or_insert_with(|| AcceptedEffect {
+            operation: effect.operation.clone(),
+            extent: effect.extent,
+            is_acknowledged: effect.is_acknowledged,
+            writes: BTreeSet::new(),
+        });
+        accepted.writes.extend(effect.wrong_writes().map(str::to_owned));
+    }
+
+    pub(crate) fn of_server(message: Template) -> Self {
+        Self { server: Some(message), ..Self::default() }
     }
 
     /// Any failure with this text in its message.
     pub(super) fn containing(text: &str) -> Self {
-        let message = format!("{ANY_TEXT}{text}{ANY_TEXT}");
-        Self { cases: vec![ANY_TEXT.into()], message, even_if_wrong: true }
+        Self {
+            cases: Some(vec![ANY_TEXT.into()]),
+            message: Some(format!("{ANY_TEXT}{text}{ANY_TEXT}")),
+            even_if_wrong: true,
+            ..Self::default()
+        }
     }
 
     /// Reads the file.
@@ -43,23 +115,93 @@ impl Accepted {
         #[serde(deny_unknown_fields)]
         struct File {
             #[serde(default)]
-            failure: Vec<Accepted>,
+            failure: Vec<Spanned<Accepted>>,
         }
-        let file = toml::from_str::<File>(text);
-        Ok(file
-            .map_err(|it| Mistake::new(text, it.span().unwrap_or_default(), it.message()))?
-            .failure)
+        let file = toml::from_str::<File>(text)
+            .map_err(|it| Mistake::new(text, it.span().unwrap_or_default(), it.message()))?;
+        let check = |entry: Spanned<Self>| match entry.get_ref().problem() {
+            Some(problem) => Err(Mistake::new(text, entry.span(), problem)),
+            None => Ok(entry.into_inner()),
+        };
+        file.failure.into_iter().map(check).collect()
+    }
+
+    fn problem(&self) -> Option<&'static str> {
+        let Self { effect, request, assertions, cases, message, server, .. } = self;
+        let has_cause = effect.is_some() || request.is_some();
+        let is_assertion = !(has_cause || assertions.is_empty());
+        let kinds = [
+            effect.is_some(),
+            request.is_some(),
+            is_assertion,
+            message.is_some(),
+            server.is_some(),
+        ];
+        if kinds.into_iter().filter(|is_present| *is_present).count() != 1 {
+            Some("expected exactly one of `effect`, `request`, `assertions`, `message` or `server`")
+        } else if request.is_some() && assertions.is_empty() {
+            Some("missing field `assertions`")
+        } else {
+            (!has_cause && server.is_none() && cases.is_none()).then_some("missing field `cases`")
+        }
     }
 
     /// Whether it excuses a failure that would otherwise have this verdict.
     pub(crate) fn covers(
         &self,
-        CaseResult { case, message, .. }: &CaseResult,
+        result: &CaseResult,
         verdict: CaseVerdict,
+        tracing: Tracing,
     ) -> bool {
-        (verdict == CaseVerdict::Review || verdict == CaseVerdict::Wrong && self.even_if_wrong)
-            && self.cases.iter().any(|pattern| aliases(case).any(|name| matches(pattern, name)))
-            && (matches(&self.message, message) || matches(&self.message, &signature(message)))
+        if !(verdict == CaseVerdict::Review || verdict == CaseVerdict::Wrong && self.even_if_wrong)
+        {
+            return false;
+        }
+        if let Some(pattern) = &self.message {
+            let message = &result.message;
+            return !message.is_empty()
+                && self.has_case(result)
+                && (matches(pattern, message) || matches(pattern, &signature(message)));
+        }
+        match (&result.cause, tracing) {
+            (_, Tracing::Pending) => false,
+            (Some(Cause::Effect(effect)), _) => self.effect.iter().any(|it| it.covers(effect)),
+            (Some(Cause::Request(name)), _) => {
+                self.request.as_ref() == Some(name) && self.has_assertion(result)
+            }
+            (None, Tracing::Done) if self.effect.is_some() || self.request.is_some() => false,
+            (None, _) => self.has_case(result) && self.has_assertion(result),
+        }
+    }
+
+    pub(crate) fn covers_server(&self, message: &Template) -> bool {
+        self.server.as_ref().is_some_and(|server| server.matches(message))
+    }
+
+    fn has_case(&self, result: &CaseResult) -> bool {
+        let mut patterns = self.cases.iter().flatten();
+        patterns.any(|pattern| aliases(&result.case).any(|name| matches(pattern, name)))
+    }
+
+    fn has_assertion(&self, result: &CaseResult) -> bool {
+        let message = result.assertion.as_ref().map(Assertion::literal);
+        message.is_some_and(|message| self.assertions.iter().any(|it| it.matches(&message)))
+    }
+
+    /// A line by which the user can find it in the file.
+    pub(crate) fn title(&self) -> &str {
+        let operation = self.effect.as_ref().map(|effect| effect.operation.as_str());
+        let template = self.server.as_ref().or(self.assertions.first()).map(Template::as_str);
+        let text = operation.or(template).or(self.message.as_deref()).unwrap_or_default();
+        text.lines().next().unwrap_or_default()
+    }
+}
+
+impl AcceptedEffect {
+    fn covers(&self, effect: &Effect) -> bool {
+        (&self.operation, self.extent, self.is_acknowledged)
+            == (&effect.operation, effect.extent, effect.is_acknowledged)
+            && effect.wrong_writes().all(|name| self.writes.contains(name))
     }
 }
 
@@ -73,48 +215,53 @@ fn matches(pattern: &str, text: &str) -> bool {
 
 impl fmt::Display for Accepted {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // A string of JSON is one of TOML, except that it may contain this character.
-        let quoted =
-            |text: &str| serde_json::Value::from(text).to_string().replace('\x7f', r"\u007f");
-        writeln!(formatter, "[[failure]]\nmessage = {}\ncases = [", quoted(&self.message))?;
-        self.cases.iter().try_for_each(|case| writeln!(formatter, "    {},", quoted(case)))?;
-        writeln!(formatter, "]{}", if self.even_if_wrong { "\neven-if-wrong = true" } else { "" })
+        let Self { effect, request, assertions, cases, message, server, even_if_wrong } = self;
+        let effect = effect.as_ref();
+        let keys = [
+            ("effect.operation", effect.map(|it| quoted(&it.operation))),
+            ("effect.extent", effect.map(|it| serde_json::json!(it.extent).to_string())),
+            ("effect.acknowledged", effect.map(|it| it.is_acknowledged.to_string())),
+            ("effect.writes", effect.map(|it| array(it.writes.iter().map(|name| quoted(name))))),
+            ("request", request.as_deref().map(quoted)),
+            ("assertions", assertions.first().map(|_| array(assertions.iter().map(block)))),
+            ("message", message.as_deref().map(quoted)),
+            ("server", server.as_ref().map(block)),
+            ("cases", cases.as_ref().map(|cases| array(cases.iter().map(|case| quoted(case))))),
+            ("even-if-wrong", even_if_wrong.then(|| true.to_string())),
+        ];
+        writeln!(formatter, "[[failure]]")?;
+        let mut present = keys.into_iter().filter_map(|(key, value)| Some((key, value?)));
+        present.try_for_each(|(key, value)| writeln!(formatter, "{key} = {value}"))
+    }
+}
+
+/// A string of TOML that is safe to print.
+fn quoted(text: &str) -> String {
+    let escaped = text.chars().map(|character| match character {
+        '"' | '\\' => format!("\\{character}"),
+        _ if is_unprintable(character) => format!("\\U{:08x}", u32::from(character)),
+        _ => character.to_string(),
+    });
+    format!("\"{}\"", String::from_iter(escaped))
+}
+
+/// Like [`quoted`], but keeps the lines if TOML can.
+fn block(template: &Template) -> String {
+    let text = template.as_str();
+    let is_plain = !text.contains("'''") && !text.lines().any(|it| it.contains(is_unprintable));
+    match is_plain && text.contains('\n') {
+        true => format!("'''\n{text}\n'''").replace('\n', "\n    "),
+        false => quoted(text),
+    }
+}
+
+fn array(items: impl Iterator<Item = String>) -> String {
+    match &Vec::from_iter(items)[..] {
+        [] => "[]".to_owned(),
+        [item] if !item.contains('\n') => format!("[{item}]"),
+        items => format!("[\n    {},\n]", items.join(",\n    ")),
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn accepting_an_error_hides_no_other_answer() {
-        let entry =
-            Accepted::new(vec!["pay".to_owned()], "order-1: 503 != 200", CaseVerdict::Review);
-        for (case, message, verdict, is_covered) in [
-            ("pay", "order-2: 503 != 200", CaseVerdict::Review, true),
-            ("pay", "order-2: 503 != 200", CaseVerdict::Wrong, false),
-            ("pay", "order-1: 400 != 200", CaseVerdict::Review, false),
-            ("shop › pay", "order-1: 503 != 200", CaseVerdict::Review, true),
-            ("pay twice", "order-1: 503 != 200", CaseVerdict::Review, false),
-        ] {
-            let result = CaseResult {
-                case: case.into(),
-                message: message.into(),
-                ..CaseResult::of_overlap()
-            };
-            assert_eq!(entry.covers(&result, verdict), is_covered, "{result:?}");
-            assert_eq!(
-                Accepted::containing("503").covers(&result, verdict),
-                message.contains("503")
-            );
-        }
-    }
-
-    #[test]
-    fn any_text_is_read_as_it_was_written() {
-        let text: String = ('\0'..='ÿ').collect();
-        let entry = Accepted::new(vec![text.clone()], &text, CaseVerdict::Wrong);
-        assert_eq!(Accepted::parse(&entry.to_string()), Ok(vec![entry]));
-        assert_eq!(Accepted::parse("\n[[failure]]\nmesage = ''").expect_err("a typo").line, 3);
-    }
-}
+mod tests;

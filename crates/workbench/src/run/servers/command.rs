@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{env, fs};
 
-use glomers_world::internal::{behind_shim, plain_path};
+use glomers_world::internal::{Secrets, behind_shim, plain_path};
 use glomers_world::{HostSpec, ProcessSpec};
 use serde::{Deserialize, Serialize};
 
@@ -48,6 +48,9 @@ pub struct ServerCommand {
     /// Whether the run may ask the launcher to terminate it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_deployed: bool,
+    /// For a task, the credentials of all hosts, which its messages must not quote.
+    #[serde(default, skip_serializing_if = "Secrets::is_empty")]
+    pub secrets: Secrets,
 }
 
 /// The commands of a host's servers and tasks.
@@ -149,6 +152,7 @@ fn resolve(
         directory: directory.transpose()?,
         timeout: None,
         is_deployed: false,
+        secrets: Secrets::default(),
     })
 }
 

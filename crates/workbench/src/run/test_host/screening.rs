@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::record::CaseFailure;
 use crate::plan::cases::{CaseResult, CaseVerdict, Reason};
+use crate::plan::cluster_file::accepted::Tracing;
 use crate::plan::cluster_file::definition::TestOptions;
 use crate::plan::service::{TestRule, stable_hash};
 use crate::similarity::signature;
@@ -43,7 +44,12 @@ impl CaseFailure {
             Reason::MustPass => CaseVerdict::Review,
             _ => reason.verdict(),
         };
-        if options.accepts(result, worst) { Reason::Accepted } else { reason }
+        let tracing = match reason {
+            Reason::Open if is_in_sweep => Tracing::Pending,
+            _ if is_in_sweep => Tracing::Done,
+            _ => Tracing::Unreliable,
+        };
+        if options.covers(result, worst, tracing) { Reason::Accepted } else { reason }
     }
 
     /// Whether it has followed a failed request, and no later answer.

@@ -1,23 +1,21 @@
 //! What became of a test program's cases in a sweep: a tally for each case, and a row for each
-//! distinct failure that counts.
+//! cause of failures.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::ops::Range;
 use std::time::Duration;
 
-use glomers_check::internal::CompactSort;
 use glomers_check::{Validity, Value};
-use glomers_protocol::text::{count, escape, grouped, list};
+use glomers_protocol::text::{count, grouped};
 use serde::{Deserialize, Serialize};
 
 use super::SeedResult;
 use super::effects::Roster;
-use crate::plan::cases::{CaseResult, CaseVerdict, Reason};
-use crate::plan::cluster_file::accepted::Accepted;
+use super::rows::{self, CaseRow};
+use crate::plan::cases::{Assertion, CaseResult, CaseVerdict, Cause, Reason};
 use crate::run::account::Account;
 use crate::run::test_host::CaseRun;
-use crate::similarity::{pattern, signature};
 use crate::text::joined;
 
 /// The cases of a sweep.
@@ -25,7 +23,7 @@ use crate::text::joined;
 pub struct CaseTable {
     /// In the order of the suite.
     pub tallies: Vec<CaseTally>,
-    /// The wrong ones come first. Their numbers count from 1.
+    /// Their numbers count from 1.
     pub rows: Vec<CaseRow>,
 }
 
@@ -38,45 +36,43 @@ pub struct CaseTally {
     pub seeds: [u64; 5],
 }
 
-/// A failure that is wrong or needs review.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct CaseRow {
-    /// Which of the two.
-    #[serde(rename = "fate")]
-    pub verdict: CaseVerdict,
-    /// The cases that had it.
-    pub cases: Vec<String>,
-    /// The message in its first seed.
-    pub message: String,
-    /// The fault of that seed.
-    pub fault: String,
-    /// What the control runs have shown.
-    pub reason: String,
-    /// The seeds that had it.
-    pub seeds: Vec<u64>,
-    /// The entries that would accept it.
-    pub entries: Vec<Accepted>,
-    /// The name of the stored run of its first seed.
-    pub run: Option<String>,
-}
-
 /// The failures of a judged run, and the cases that have survived a fault, each result once.
 pub(super) fn of(account: &Account) -> Vec<CaseResult> {
-    // The experiments end at the first failure that is wrong.
-    let failures = account.test.failures().filter(|failure| !failure.is_open());
-    let failures = failures.map(|failure| match failure.result.reason {
-        Reason::Overlap => CaseResult::of_overlap(),
-        _ => failure.result.clone(),
-    });
+    let mut results = Vec::new();
+    for case in &account.test.cases {
+        results.extend(failures(case, results.len()));
+    }
+    results.extend_from_slice(&account.test.unseen);
     let executions = account.test.cases.chunk_by(|one, next| one.execution == next.execution);
     let survivors = executions.flat_map(|cases| survivors(cases, account));
+    results.extend(survivors.map(|name| CaseResult::new(name, Reason::Passed)));
     let mut seen = BTreeSet::new();
-    let is_new =
-        |it: &CaseResult| seen.insert((it.reason, it.case.clone(), signature(&it.message)));
-    failures
-        .chain(survivors.map(|name| CaseResult::new(name, Reason::Passed)))
-        .filter(is_new)
-        .collect()
+    results.retain(|it| {
+        // What else a request makes a case report is a consequence of the first failure.
+        let is_traced = matches!(it.cause, Some(Cause::Request(_)));
+        let failure = (!is_traced).then(|| (it.reason, it.template()));
+        seen.insert((it.case.clone(), it.cause.clone(), failure))
+    });
+    results
+}
+
+/// The failures of one attempt. Only those that count keep their whole message. The numbers of
+/// their series begin at `offset`.
+fn failures(case: &CaseRun, offset: usize) -> Vec<CaseResult> {
+    let results = case.failures.iter().map(|failure| &failure.result);
+    let positions = Vec::from_iter(results.clone().map(|it| it.assertion.as_ref()?.position()));
+    let stored = |(result, position): (&CaseResult, &Option<&str>)| {
+        let first = positions.iter().position(|it| it.is_some() && it == position);
+        let series = first.map(|index| offset + index);
+        let is_shown = result.counts() && !result.message.is_empty();
+        let assertion = result.assertion.clone().filter(|_| is_shown);
+        let assertion = assertion.map(|assertion| Assertion { series, ..assertion });
+        match result.reason {
+            Reason::Overlap => CaseResult::of_overlap(),
+            _ => CaseResult { assertion, ..result.clone() },
+        }
+    };
+    results.zip(&positions).map(stored).collect()
 }
 
 /// The cases of one execution that have passed, although a fault has met their own traffic. Where
@@ -110,28 +106,11 @@ fn own_period(case: &CaseRun, cases: &[CaseRun]) -> Range<Duration> {
 }
 
 impl SeedResult {
-    /// Whether a [`CaseRow`] explains its verdict.
+    /// Whether the rows of its cases explain its verdict, and no other problem is as serious.
     pub(super) fn has_rows(&self) -> bool {
-        self.cases
-            .iter()
-            .any(|it| it.row().is_some_and(|row| row.0.validity() == self.validity.into()))
-    }
-}
-
-impl CaseResult {
-    /// What the failures of one row have in common. `None` if this one does not count.
-    pub fn row(&self) -> Option<(CaseVerdict, String)> {
-        // Go begins a message with its position, which differs from case to case.
-        let position = self
-            .message
-            .split_once(": ")
-            .filter(|(start, _)| start.contains(".go:") && !start.contains(' '));
-        let message = position.map_or(&*self.message, |(_, message)| message);
-        match self.reason.verdict() {
-            CaseVerdict::Wrong => Some((CaseVerdict::Wrong, pattern(message))),
-            CaseVerdict::Review => Some((CaseVerdict::Review, signature(message))),
-            _ => None,
-        }
+        let validity = Validity::from(self.validity);
+        self.cases.iter().any(|it| it.counts() && it.reason.verdict().validity() == validity)
+            && self.problems.iter().all(|problem| problem.validity() < validity)
     }
 }
 
@@ -140,21 +119,12 @@ impl CaseTable {
     pub fn new(roster: &Roster, results: &[SeedResult]) -> Self {
         let tally = |name: &String| CaseTally { name: name.clone(), seeds: [0; 5] };
         let mut tallies: Vec<_> = roster.cases.iter().map(tally).collect();
-        let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        // A limit of virtual time may have caused a failure, and its seed is unknown then.
-        let counts = |result: &SeedResult, case: &CaseResult| {
-            case.reason.verdict().validity() <= result.validity.into()
-        };
+        let overlap = CaseResult::of_overlap();
         for result in results {
             let mut worst = BTreeMap::new();
-            for case in result.cases.iter().filter(|case| counts(result, case)) {
-                if case.reason != Reason::Overlap {
-                    let verdict = worst.entry(&case.case).or_insert(CaseVerdict::Survived);
-                    *verdict = case.reason.verdict().min(*verdict);
-                }
-                if let Some(key) = case.row() {
-                    groups.entry(key).or_default().push((result, case));
-                }
+            for case in result.proven_cases().filter(|case| !case.is_like(&overlap)) {
+                let verdict = worst.entry(&case.case).or_insert(CaseVerdict::Survived);
+                *verdict = case.reason.verdict().min(*verdict);
             }
             for (name, verdict) in worst {
                 let index = tallies.iter().position(|it| it.name == *name).unwrap_or_else(|| {
@@ -164,42 +134,12 @@ impl CaseTable {
                 tallies[index].seeds[verdict as usize] += 1;
             }
         }
-        let mut rows: Vec<CaseRow> = Vec::new();
-        for ((verdict, _), failures) in groups {
-            // What one seed has proven wrong needs no review in another.
-            let entries = || rows.iter().flat_map(|row| &row.entries);
-            if failures
-                .iter()
-                .any(|(_, case)| !entries().any(|it| it.covers(case, CaseVerdict::Wrong)))
-            {
-                rows.extend(CaseRow::new(verdict, &failures));
-            }
-        }
-        rows.compact_sort_by_key(|row| (row.verdict, row.seeds[0]));
-        Self { tallies, rows }
+        Self { tallies, rows: rows::of(results) }
     }
 
-    /// A paragraph for each row. Text from programs is escaped.
-    pub fn describe_rows(&self) -> String {
-        let mut text = String::new();
-        for (number, CaseRow { verdict, cases, message, fault, reason, seeds, .. }) in
-            (1..).zip(&self.rows)
-        {
-            let verdict = if *verdict == CaseVerdict::Wrong { "is wrong" } else { "needs review" };
-            let noun = if seeds.len() == 1 { "seed" } else { "seeds" };
-            let _ = writeln!(text, "Row {number} {verdict} ({noun} {}):", list(seeds, 4));
-            let lines = [
-                ("case", &list(cases, 2)),
-                ("message", message),
-                ("fault", fault),
-                ("why", reason),
-            ];
-            for (label, line) in lines.into_iter().filter(|(_, line)| !line.is_empty()) {
-                let _ = writeln!(text, "  {label:9}{}", escape(line));
-            }
-            text.push('\n');
-        }
-        text
+    /// A table with one line for each row, if there are any. Text from programs is escaped.
+    pub fn overview(&self) -> String {
+        rows::overview(&self.rows)
     }
 
     /// A paragraph on how much the sweep has shown, if any case has met a fault.
@@ -237,20 +177,9 @@ impl CaseTable {
                 CaseVerdict::ALL.map(|verdict| (verdict.name(), seeds[verdict as usize].into()));
             Value::record([("name", Value::string(name))].into_iter().chain(counts))
         };
-        let row = |row: &CaseRow| {
-            Value::record([
-                ("fate", row.verdict.name().into()),
-                ("cases", Value::Vector(row.cases.iter().map(Value::string).collect())),
-                ("message", Value::string(&row.message)),
-                ("fault", Value::string(&row.fault)),
-                ("reason", Value::string(&row.reason)),
-                ("seeds", Value::Vector(row.seeds.iter().map(|&seed| seed.into()).collect())),
-                ("run", row.run.as_ref().map_or(Value::Nil, Value::string)),
-            ])
-        };
         [
             ("cases", Value::Vector(self.tallies.iter().map(tally).collect())),
-            ("rows", Value::Vector(self.rows.iter().map(row).collect())),
+            ("rows", Value::Vector(self.rows.iter().map(CaseRow::to_value).collect())),
         ]
     }
 }
@@ -272,37 +201,5 @@ impl CaseTally {
             verdicts.map(|(verdict, seeds)| format!("{} {}", grouped(seeds), name(verdict))),
             ", ",
         )
-    }
-}
-
-impl CaseRow {
-    fn new(verdict: CaseVerdict, failures: &[(&SeedResult, &CaseResult)]) -> Option<Self> {
-        let (result, first) = failures.first()?;
-        let (mut cases, mut by_message) = (Vec::new(), BTreeMap::<_, BTreeSet<_>>::new());
-        for (_, CaseResult { case, message, .. }) in failures {
-            cases.extend((!cases.contains(case)).then(|| case.clone()));
-            by_message.entry(signature(message)).or_default().insert(case.clone());
-        }
-        let entries = by_message
-            .into_iter()
-            .map(|(message, cases)| Accepted::new(Vec::from_iter(cases), &message, verdict));
-        let has_details = first.reason == Reason::Overlap;
-        let hint = result
-            .hint
-            .iter()
-            .filter(|_| verdict == CaseVerdict::Wrong)
-            .map(|hint| format!(" hint: {hint}"));
-        Some(Self {
-            verdict,
-            cases,
-            message: if has_details { result.sentence.clone() } else { first.message.clone() },
-            fault: result.variation.clone(),
-            reason: first.explanation() + &hint.collect::<String>(),
-            seeds: Vec::from_iter(BTreeSet::from_iter(
-                failures.iter().map(|(result, _)| result.seed),
-            )),
-            entries: entries.collect(),
-            run: None,
-        })
     }
 }

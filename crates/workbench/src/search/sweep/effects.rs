@@ -60,6 +60,13 @@ impl Effects {
         Self { rows, state_file: roster.state_file }
     }
 
+    /// The table without the strategies that don't apply.
+    #[must_use]
+    pub fn only_applicable(mut self) -> Self {
+        self.rows.retain(|row| row.reason.is_none());
+        self
+    }
+
     /// The table as a list for the results.
     pub fn to_value(&self) -> Value {
         let row = |StrategyEffects { name, seeds, missed, invalid, faults, reason }: &_| {

@@ -9,12 +9,10 @@ use glomers_check::internal::CompactSort;
 use glomers_protocol::text::{escape, list};
 
 use super::behavior::Features;
-use super::cases::CaseTable;
 use super::coverage::PlanCoverage;
 use super::doubts::Doubt;
-use super::effects::Roster;
 use super::episodes::EpisodeCoverage;
-use super::{Coverage, Goals, SeedResult, Verdict};
+use super::{Coverage, Goals, SeedResult, Verdict, rows};
 use crate::run::account::CommandTally;
 use crate::search::judge::LONG_RECOVERY;
 use crate::text::{count, excerpt, grouped, joined};
@@ -146,7 +144,7 @@ impl Report {
     /// The failures, the undecided seeds and the unmet goals, each followed by an empty line. Text
     /// from nodes is escaped.
     pub fn details(&self) -> String {
-        let mut text = CaseTable::new(&Roster::default(), &self.results).describe_rows();
+        let mut text = rows::describe(&rows::of(&self.results));
         for (index, group) in self.groups.iter().filter(|it| !self.has_rows(it)).enumerate() {
             text += &group.describe(&format!("failed with {}", group.failure.quoted()), index);
             text.extend(self.advice(group));

@@ -9,6 +9,7 @@ use super::coverage::ServiceResult;
 use super::episodes::EpisodeCoverage;
 use super::probe::survey::fails_beside_itself;
 use super::promise::is_consensus;
+use super::reruns::learn_templates;
 use super::setup::Setup;
 use super::strategies::{OVERLAP, Strategy};
 use super::turn::fault_name;
@@ -17,7 +18,7 @@ use crate::executor::{ExecuteError, Executor, Job};
 use crate::plan::{KillStorage, Plan};
 use crate::run::nemeses::KILL;
 use crate::run::{CheckedPlan, PlanError};
-use crate::search::judge::{Judged, Policy, Replacement, Run, judge};
+use crate::search::judge::{Judged, Policy, Replacement, Run, judge_with};
 use crate::search::points::role;
 use crate::search::trial::Trial;
 use crate::verdict::Conclusion;
@@ -77,13 +78,16 @@ impl Seed {
         }
         // A control run decides whether a failure counts, so it has to finish.
         let control = |plan| execute(Self { plan, max_work: None, ..self.clone() });
-        let judged = judge(first, Policy::of(&self.plan), &control)?;
+        let baselines = Some(&self.setup.baselines);
+        let judged = judge_with(first, Policy::of(&self.plan), baselines, &control)?;
         let mut result = self.result(&judged);
         let Run { plan, conclusion, record: (behavior, record) } = judged.into_run();
         if result.validity != Verdict::Valid {
             let powered = self.with_power(&plan, &conclusion)?.map(control).transpose()?;
             let needs_power = powered.is_some_and(|run| run.conclusion.validity == Validity::Valid);
             result.hint = self.hint(&plan, needs_power).or(result.hint);
+            let rerun = |plan| Ok(control(plan)?.conclusion);
+            learn_templates(&mut result.cases, &plan, &conclusion, &rerun)?;
         }
         Ok((SeedResult { behaviour: behavior, ..result }, Run { plan, conclusion, record }))
     }
@@ -102,8 +106,9 @@ impl Seed {
     /// The verdict, and what the seed has tried.
     pub(super) fn result<T>(&self, judged: &Judged<T>) -> SeedResult {
         let Run { plan, conclusion: run, .. } = judged.run();
+        let actual = self.trial.as_ref().map(|trial| trial.describe(&run.facts.account));
         let mut result = SeedResult {
-            variation: self.variation.clone(),
+            variation: actual.unwrap_or_else(|| self.variation.clone()),
             strategy: self.strategy.map_or(PROBE, |strategy| strategy.name).to_owned(),
             effects: effects(plan, run),
             ..SeedResult::of(

@@ -1,10 +1,11 @@
 use super::*;
 use crate::released::sweep::sweep;
 
-fn result(seed: u64, operations: u64, failure: Option<&str>) -> SeedResult {
+pub(super) fn result(seed: u64, operations: u64, failure: Option<&str>) -> SeedResult {
     let failure = failure.map(|kind| Failure::of(&[&format!("workload: {kind}")]));
     SeedResult {
         cases: Vec::new(),
+        problems: Vec::new(),
         strategy: String::new(),
         effects: BTreeMap::new(),
         untested: None,

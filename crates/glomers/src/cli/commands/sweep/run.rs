@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use glomers_protocol::text::escape;
 use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::internal::{Campaign, Roster};
+use glomers_workbench::internal::{Acceptance, Campaign, Roster};
 use glomers_workbench::plan::Plan;
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::sweep::{Results, SeedResult, Verdict};
 use glomers_workbench::verdict::Failure;
 
 use super::budget::{self, Budget};
-use super::examples::Examples;
+use super::examples::{Example, Examples};
 use super::summary::Summary;
 use super::{SweepArguments, is_interrupted, replay_commands, total};
 use crate::cli::error::CliError;
@@ -33,6 +33,8 @@ pub(super) struct Test {
     pub(super) plan: CheckedPlan,
     pub(super) campaign: Campaign,
     pub(super) settings: Settings,
+    /// The accepted failures, which `plan` does not have.
+    pub(super) acceptance: Acceptance,
     /// For the file of `--out`.
     pub(super) identity: Option<TestIdentity>,
 }
@@ -57,14 +59,14 @@ impl SweepArguments {
         let seeds = self.seeds.start..if self.is_endless() { required } else { self.seeds.end };
         let mut header = Header::new(identity, &test.campaign, &seeds, argv);
         let here = std::env::current_dir().unwrap_or_default();
-        let cluster = test.plan.cluster.as_ref().filter(|_| test.plan.has_test());
+        let cluster = test.plan.cluster.as_ref();
         header.cluster = cluster.map(|it| it.path.strip_prefix(here).unwrap_or(&it.path).into());
         let (file, results) = SweepFile::open(path, header, program)?;
         Ok((Some(file), results))
     }
 
     pub(super) fn run_seeds(&self, test: &Test, budget: Option<Budget>) -> Result<Swept, CliError> {
-        let Test { plan, campaign, settings, .. } = test;
+        let Test { plan, campaign, settings, acceptance, .. } = test;
         let (mut file, mut results) = self.open_file(test)?;
         let seeds = results.missing(self.seeds_of_shard()?);
         let seed_count = budget.is_none().then(|| total(&seeds));
@@ -73,7 +75,8 @@ impl SweepArguments {
         let (mut written, mut reported) = (Ok(()), BTreeSet::new());
         // Counts the seeds of a cluster until one of them reaches its first operation.
         let mut failed_starts = plan.host_kind().has_servers().then_some(0);
-        let mut see = |mut result: SeedResult| {
+        let mut see = |mut unfiltered: SeedResult| {
+            let result = acceptance.filter(&unfiltered);
             let (is_invalid, left) =
                 (result.validity == Verdict::Invalid, budget.map(Budget::left));
             (done, invalid) = (done + 1, invalid + u64::from(is_invalid));
@@ -84,8 +87,8 @@ impl SweepArguments {
             {
                 output::note(&format!("seed {}: {}", result.seed, escape(&result.sentence)));
             }
-            results.add(&mut result);
-            written = file.as_mut().map_or(Ok(()), |file| file.add(&result));
+            results.add(&mut unfiltered);
+            written = file.as_mut().map_or(Ok(()), |file| file.add(&unfiltered));
             failed_starts = failed_starts.filter(|_| result.operations == 0).map(|it| it + 1);
             is_out_of_time = left == Some(Duration::ZERO);
             let is_over = written.is_err()
@@ -97,10 +100,16 @@ impl SweepArguments {
         let (executor, seeds) = (settings.executor(self.jobs), seeds.into_iter().flatten());
         let (mut examples, is_only_seed) = (Examples::default(), self.seed.is_some());
         let swept = if self.out.is_none() {
-            let is_wanted = |result: &SeedResult| is_only_seed || Examples::is_notable(result);
+            let is_wanted = |result: &SeedResult| {
+                is_only_seed || Examples::is_notable(&acceptance.filter(result))
+            };
             seeds::sweep(&executor, &settings.program, campaign, seeds, is_wanted, |result, run| {
                 if let Some(run) = run {
-                    examples.add(&result, run);
+                    let filtered = acceptance.filter(&result);
+                    examples.add(
+                        &filtered,
+                        Example { run, has_accepted_case: filtered.cases != result.cases },
+                    );
                 }
                 see(result)
             })
@@ -122,8 +131,8 @@ impl SweepArguments {
 
     /// Stores the examples, and prints the report.
     pub(super) fn report(&self, test: &Test, swept: Swept) -> Result<ExitStatus, CliError> {
-        let Test { plan, campaign, settings, .. } = test;
-        let Swept { results, done, examples, is_out_of_time } = swept;
+        let Test { plan, campaign, settings, acceptance, .. } = test;
+        let Swept { mut results, done, examples, is_out_of_time } = swept;
         let (executor, missing) =
             (settings.executor(self.jobs), results.missing(self.seeds_of_shard()?));
         let rest = missing.first().map_or(self.seeds.end, |it| it.start)..self.seeds.end;
@@ -137,21 +146,23 @@ impl SweepArguments {
             }
             false => (self.seeds.clone(), total(&missing)),
         };
+        let notes = acceptance.apply_to(&mut results);
         let report = results.report().with_skipped(skipped);
         let reused = report.results().len() - done as usize;
         let mut summary =
             Summary::of_sweep(&plan.workload, &seeds, &report, campaign.roster(), reused);
+        summary.details.extend(self.seed.is_none().then_some(notes));
         if self.out.is_none() {
             let grids = campaign.grids();
             summary.store = (!grids.is_empty()).then(|| settings.store.clone());
             summary.add_page(&report, grids, Some(&settings.argv));
         }
         summary.print_details(self.format)?;
-        summary.store_runs(examples.by_seed(), settings, self.format)?;
-        if let Some(file) = plan.cluster.as_ref().filter(|_| self.out.is_none())
-            && let Some(advice) = summary.offer_rows(file.path.clone(), &settings.store)
-        {
-            self.format.print_prose(&format!("{advice}\n\n"))?;
+        summary.store_runs(examples.by_seed(), |it| it.store(settings, acceptance), self.format)?;
+        match &plan.cluster {
+            Some(_) if self.shard.is_some() => summary.withhold_rows(&settings.store),
+            Some(file) => summary.offer_rows(file.path.clone(), seeds, &settings.store),
+            None => {}
         }
         // These sweeps have not stored all their failures.
         if self.out.is_some() || executor.check().is_err() {

@@ -1,26 +1,26 @@
 //! The outcome of a sweep or an exhaustive search, in each `--format`.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use glomers_check::{Validity, Value};
 use glomers_workbench::internal::{
-    CaseRow, CaseTable, CaseTally, CaseVerdict, Doubt, Effects, Grid, Roster, doubts,
+    CaseRow, CaseTable, CaseTally, Doubt, Effects, Grid, Roster, doubts,
 };
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::exhaustive::Orders;
 use glomers_workbench::search::sweep::{Report, Verdict};
 
+use super::examples::Example;
 use crate::cli::args::store::DEFAULT_STORE;
 use crate::cli::error::CliError;
-use crate::cli::settings::Settings;
 use crate::cli::terminal::bar::Bar;
 use crate::cli::terminal::output;
 use crate::cli::terminal::results::github;
 use crate::cli::terminal::verdict::{Format, screen};
 use crate::execution;
-use crate::execution::seeds::UnstoredRun;
 use crate::platform::signals;
 use crate::report::junit::{self, Case};
 use crate::report::relations;
@@ -53,6 +53,8 @@ pub(crate) struct Summary<'a> {
     grids: Vec<Grid>,
     effects: Effects,
     cases: CaseTable,
+    /// A paragraph on how to accept its rows.
+    advice: String,
     /// The runs that were stored for doubts and rows.
     other_runs: Vec<PathBuf>,
     /// The store, if it gets the page even without a failed run.
@@ -115,6 +117,7 @@ impl<'a> Summary<'a> {
         Self {
             workload,
             cases,
+            advice: String::new(),
             other_runs: Vec::new(),
             scope: format!("seeds {seeds:?}"),
             validity: report.tally().validity(),
@@ -147,6 +150,7 @@ impl<'a> Summary<'a> {
             doubts: Vec::new(),
             effects: Effects::default(),
             cases: CaseTable::default(),
+            advice: String::new(),
             other_runs: Vec::new(),
             grids: Vec::new(),
             store: None,
@@ -174,11 +178,12 @@ impl<'a> Summary<'a> {
         self.grids.iter_mut().for_each(|grid| grid.fill(report.results()));
     }
 
-    /// Stores the runs of these seeds. Failures come last, so that one is the store's latest run.
+    /// Stores the runs of these seeds. The store's latest run is then a failure, or else the first
+    /// row.
     pub(super) fn store_runs(
         &mut self,
-        mut runs: BTreeMap<u64, UnstoredRun>,
-        settings: &Settings,
+        mut runs: BTreeMap<u64, Example>,
+        store: impl Fn(Example) -> Result<execution::Report, CliError>,
         format: Format,
     ) -> Result<(), CliError> {
         // A row's example is its first seed, which need not be the shortest of its group.
@@ -188,9 +193,12 @@ impl<'a> Summary<'a> {
         }
         let failed: Vec<_> =
             self.failures.iter().map(|it| runs.remove(&it.group.seeds[0])).collect();
-        let mut lines = String::new();
+        let mut runs = Vec::from_iter(runs);
+        let rows = &self.cases.rows;
+        runs.sort_by_key(|(seed, _)| rows.iter().position(|it| it.seeds[0] == *seed).map(Reverse));
+        let mut lines = BTreeMap::new();
         for (seed, run) in runs {
-            let Some(report) = store_unless_interrupted(|| settings.store_seed(run))? else {
+            let Some(report) = store_unless_interrupted(|| store(run))? else {
                 break;
             };
             let mut kind = "valid";
@@ -201,18 +209,18 @@ impl<'a> Summary<'a> {
             let row = link_rows(&mut self.cases.rows, seed, &report.directory);
             if row.is_some() || self.cases.rows.is_empty() {
                 let kind = row.map_or(kind.to_owned(), |number| format!("row {number}"));
-                lines +=
-                    &format!("Stored seed {seed} ({kind}): {}\n", shell::path(&report.directory));
+                let directory = shell::path(&report.directory);
+                lines.insert((row, seed), format!("Stored seed {seed} ({kind}): {directory}\n"));
             }
             self.other_runs.push(report.directory);
         }
         // Beside a failure, only the page lists them.
         if !lines.is_empty() && self.failures.is_empty() {
-            format.print_prose(&(lines + "\n"))?;
+            format.print_prose(&(String::from_iter(lines.into_values()) + "\n"))?;
         }
         for (failure, run) in self.failures.iter_mut().zip(failed) {
             let Some(run) = run else { continue };
-            failure.store(&format!("seed {}", run.seed), format, || settings.store_seed(run))?;
+            failure.store(&format!("seed {}", failure.group.seeds[0]), format, || store(run))?;
             if let Some(directory) = &failure.directory {
                 link_rows(&mut self.cases.rows, failure.group.seeds[0], directory);
             }
@@ -235,20 +243,24 @@ impl<'a> Summary<'a> {
         Ok(format.print_prose(&lines.collect::<String>())?)
     }
 
-    /// Saves the rows for `glomers accept`. If some need review, returns how to accept them.
-    pub(crate) fn offer_rows(&self, cluster: PathBuf, store: &Path) -> Option<String> {
-        let rows = &self.cases.rows;
-        if let Err(error) = (LatestRows { cluster, rows: rows.clone() }).write(store) {
-            output::note(&format!("warning: can't save the sweep's rows: {error}"));
-            return None;
+    /// Saves the rows of these seeds for `glomers accept`.
+    pub(crate) fn offer_rows(&mut self, cluster: PathBuf, seeds: Range<u64>, store: &Path) {
+        if let Err(error) = LatestRows::new(cluster, seeds, self.cases.rows.clone()).write(store) {
+            return output::note(&format!("warning: can't save the sweep's rows: {error}"));
         }
-        let numbers = (1..).zip(rows).filter(|(_, row)| row.verdict == CaseVerdict::Review);
-        let numbers =
-            numbers.map(|(number, _)| number.to_string()).reduce(|all, it| all + " " + &it)?;
         let option =
             (store != Path::new(DEFAULT_STORE)).then(|| format!(" --store {}", shell::path(store)));
-        let command = shell::own(&format!("accept {numbers}{}", option.unwrap_or_default()));
-        Some(format!("Accept the rows that are harmless:\n  {command}"))
+        let command = shell::own(&format!("accept NAME{}", option.unwrap_or_default()));
+        self.advice = format!("Accept the rows that are harmless:\n  {command}\n\n");
+    }
+
+    /// Keeps `glomers accept` from taking the rows of another report. Shards may share a store,
+    /// and each numbers its own rows.
+    pub(super) fn withhold_rows(&mut self, store: &Path) {
+        if let Err(error) = LatestRows::forget(store) {
+            output::note(&format!("warning: can't remove an earlier sweep's rows: {error}"));
+        }
+        "To accept rows, merge the shards first.\n\n".clone_into(&mut self.advice);
     }
 
     /// JUnit XML with the whole search as one test, and one more for each case that met a fault.
@@ -263,10 +275,8 @@ impl<'a> Summary<'a> {
             time: None,
         };
         let tallies = &self.cases.tallies;
-        let counts: Vec<String> = tallies.iter().map(CaseTally::counts).collect();
-        let cases = tallies.iter().zip(&counts).filter_map(|(tally, output)| {
-            let row = self.cases.rows.iter().find(|row| row.cases.contains(&tally.name));
-            let sentence = row.map_or("", |row| &row.message);
+        let texts = Vec::from_iter(tallies.iter().map(|tally| self.describe_case(tally)));
+        let cases = tallies.iter().zip(&texts).filter_map(|(tally, (sentence, output))| {
             Some(Case {
                 name: &tally.name,
                 validity: tally.worst()?.validity(),
@@ -276,6 +286,23 @@ impl<'a> Summary<'a> {
             })
         });
         Ok(junit::report("glomers sweep", [whole].into_iter().chain(cases))?)
+    }
+
+    /// The headline of a case's first row, and the case's counts with all its rows.
+    fn describe_case(&self, tally: &CaseTally) -> (String, String) {
+        let mut rows = self.cases.rows.iter().filter(|row| row.cases.contains(&tally.name));
+        let details = rows.clone().map(|row| format!("\nRow {}:\n{}", row.name, row.details()));
+        let output = tally.counts() + &String::from_iter(details);
+        (rows.next().map(CaseRow::headline).unwrap_or_default(), output)
+    }
+
+    /// The strategies, and then the rows. Failed cases matter more than what does not apply.
+    fn tables(&self) -> String {
+        let effects = match self.cases.rows.iter().all(CaseRow::is_of_server) {
+            true => self.effects.clone(),
+            false => self.effects.clone().only_applicable(),
+        };
+        format!("{effects}{}", self.cases.overview())
     }
 
     /// Writes the page, if there is a place for it, and returns a line with its path.
@@ -314,10 +341,12 @@ impl<'a> Summary<'a> {
     /// Prints the verdict and the document of a machine-readable format, and informs GitHub.
     pub(crate) fn publish_verdict(&self, format: Format) -> Result<(), CliError> {
         let name = format!("{}, {}", self.workload, self.scope);
-        let details = format!("{}{}", self.details, self.effects);
+        let tables = self.tables();
+        let details = format!("{}{tables}", self.details);
         let text = format!("{details}{}\n", self.verdict);
         github::publish_search(&name, self.validity, &self.verdict, &details);
-        format.print_prose(&format!("{}{}\n", self.effects, self.verdict))?;
+        let advice = if self.cases.rows.is_empty() { "" } else { &self.advice };
+        format.print_prose(&format!("{tables}{advice}{}\n", self.verdict))?;
         if format == Format::Junit {
             output::print(&self.to_junit(&name, &text)?)?;
         }
@@ -328,7 +357,7 @@ impl<'a> Summary<'a> {
         let has_table = !self.effects.rows.is_empty();
         let effects = has_table.then(|| ("strategies", self.effects.to_value()));
         let entries = head.into_iter().chain(doubts).chain(effects).chain(self.of_test.clone());
-        let has_cases = !self.cases.tallies.is_empty();
+        let has_cases = !(self.cases.tallies.is_empty() && self.cases.rows.is_empty());
         let entries = entries.chain(self.cases.to_entries().into_iter().filter(|_| has_cases));
         Ok(format
             .print_map(&Value::record(entries.chain([("valid?", self.validity.to_value())])))?)

@@ -28,7 +28,7 @@ fn printed_at(output: &str, time_us: impl Fn(u64) -> u64) -> Reports {
 fn command() -> ServerCommand {
     let command = serde_json::json!({
         "name": "run", "program": "suite", "arguments": [], "is_unprivileged": false,
-        "variables": [["API_TOKEN", "plum\"tree"]],
+        "variables": [], "secrets": ["plum\"tree"],
     });
     serde_json::from_value(command).expect("it has all fields")
 }

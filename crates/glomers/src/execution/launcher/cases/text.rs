@@ -64,8 +64,7 @@ fn is_stack_frame(line: &str) -> bool {
         || WITHOUT_POSITION.iter().any(|origin| frame.contains(origin))
 }
 
-/// Cuts a long text between two words, so that the workbench can still mask the credentials of
-/// other hosts.
+/// Cuts a long text between two words.
 fn cut(text: &str) -> String {
     if text.len() <= MAX_TEXT_BYTES {
         return text.to_owned();

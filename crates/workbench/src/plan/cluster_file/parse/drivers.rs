@@ -101,12 +101,12 @@ impl Reader<'_> {
             timeout: table.get("timeout").map_or(Ok(TASK_TIMEOUT), |it| self.duration(it))?,
             has_check: table.contains_key(CHECK),
             allowed: messages.iter().map(|(text, _)| Accepted::containing(text)).collect(),
-            accepted: Vec::new(),
             results: table.get("results").map(|value| self.results(value)).transpose()?,
             selects_cases: table.contains_key(CASE),
             allows_failure: listed.is_some() || self.flag(table, "allow-failure")? == Some(true),
             runs_once: self.flag(table, "repeat")? == Some(false),
             localhost: table.get("localhost").map_or(Ok(Vec::new()), |it| self.hosts(it))?,
+            ..TestOptions::default()
         })
     }
 

@@ -1,0 +1,165 @@
+//! One row for each cause of a sweep's failures.
+//!
+//! - `grouping`: which failures have the same cause, and its name;
+//! - `text`: a row in the terminal and in the results.
+
+mod grouping;
+mod text;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use glomers_check::internal::CompactSort;
+use serde::{Deserialize, Serialize};
+
+use self::grouping::{Identity, Occurrence};
+pub(super) use self::text::{describe, overview};
+use super::SeedResult;
+use crate::plan::cases::{CaseResult, CaseVerdict, Cause, Effect, Reason};
+use crate::plan::cluster_file::accepted::{Accepted, Tracing};
+
+/// A cause of failures that is wrong or needs review.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct CaseRow {
+    /// It follows from the cause alone. Empty in the files of earlier versions.
+    #[serde(default)]
+    pub name: String,
+    /// Wrong if any seed has proven that.
+    #[serde(rename = "fate")]
+    pub verdict: CaseVerdict,
+    /// The cause in its first seed.
+    #[serde(default)]
+    cause: Option<Cause>,
+    /// The writes that are repeated or missing only in other seeds.
+    #[serde(default)]
+    other_writes: Vec<String>,
+    /// The cases that had it. Empty for the failure of a server.
+    pub cases: Vec<String>,
+    /// The whole message in its first seed. Empty if no assertion has seen the effect.
+    pub message: String,
+    /// One example of each further message.
+    #[serde(default)]
+    pub other_messages: Vec<String>,
+    /// The fault of its first seed.
+    pub fault: String,
+    /// What the control runs have shown.
+    pub reason: String,
+    /// The seeds that had it. The first is the best example, and the others are in order.
+    pub seeds: Vec<u64>,
+    /// The entries that would accept it.
+    pub entries: Vec<Accepted>,
+    /// The name of the stored run of its first seed.
+    pub run: Option<String>,
+}
+
+/// The wrong rows of the cases, those to review, and then the failures of servers.
+pub(super) fn of(results: &[SeedResult]) -> Vec<CaseRow> {
+    let groups = grouping::group(results).into_iter();
+    let mut rows = Vec::from_iter(groups.map(|(identity, all)| CaseRow::new(&identity, all)));
+    rows.extend(of_servers(results));
+    rows.compact_sort_by_key(|row| (row.is_of_server(), row.verdict, row.seeds[0]));
+    rows
+}
+
+fn of_servers(results: &[SeedResult]) -> impl Iterator<Item = CaseRow> {
+    let mut rows = BTreeMap::new();
+    for result in results {
+        for problem in &result.problems {
+            let Some(message) = &problem.server else { continue };
+            let row = rows.entry(message).or_insert_with(|| CaseRow {
+                name: Identity::Server(message.clone()).name(),
+                verdict: CaseVerdict::Wrong,
+                cause: None,
+                other_writes: Vec::new(),
+                cases: Vec::new(),
+                message: problem.sentence.clone(),
+                other_messages: Vec::new(),
+                fault: result.variation.clone(),
+                reason: String::new(),
+                seeds: Vec::new(),
+                entries: vec![Accepted::of_server(message.clone())],
+                run: None,
+            });
+            row.seeds.push(result.seed);
+        }
+    }
+    rows.into_values()
+}
+
+impl CaseResult {
+    /// The verdict and the name of the row that it would have alone. `None` if it does not count.
+    pub fn row(&self) -> Option<(CaseVerdict, String)> {
+        self.counts().then(|| (self.reason.verdict(), Identity::of(self, self.template()).name()))
+    }
+}
+
+impl CaseRow {
+    fn new(identity: &Identity, mut all: Vec<Occurrence<'_>>) -> Self {
+        let seeds = BTreeSet::from_iter(all.iter().map(|it| it.seed.seed));
+        all.compact_sort_by_key(|it| (it.result.reason.verdict(), it.result.cause.is_none()));
+        let Occurrence { seed, result, .. } = all[0];
+        let verdict = result.reason.verdict();
+        let hint = seed.hint.iter().filter(|_| verdict == CaseVerdict::Wrong);
+
+        let effects = Vec::from_iter(all.iter().filter_map(|it| it.result.effect()));
+        let mut writes = distinct(effects.iter().flat_map(|effect| effect.wrong_writes()));
+        writes.retain(|name| !effects[0].wrong_writes().any(|shown| shown == *name));
+
+        let mut seen = BTreeSet::from([&all[0].template]);
+        let others =
+            all.iter().filter(|it| !it.result.message.is_empty() && seen.insert(&it.template));
+        let has_details = result.reason == Reason::Overlap;
+        Self {
+            name: identity.name(),
+            verdict,
+            cause: all.iter().find_map(|it| it.result.cause.clone()),
+            other_writes: writes.into_iter().map(str::to_owned).collect(),
+            cases: distinct(all.iter().map(|it| it.result.case.clone())),
+            message: if has_details { &seed.sentence } else { result.text() }.to_owned(),
+            other_messages: others.map(|it| it.result.text().to_owned()).collect(),
+            fault: seed.variation.clone(),
+            reason: result.explanation()
+                + &String::from_iter(hint.map(|it| format!(" hint: {it}"))),
+            seeds: distinct([seed.seed].into_iter().chain(seeds)),
+            entries: entries(&all),
+            run: None,
+        }
+    }
+
+    /// Whether it is an exit or a violated assertion of a server, which also has a
+    /// [`Group`](super::Group).
+    pub fn is_of_server(&self) -> bool {
+        self.cases.is_empty()
+    }
+
+    /// Whether a fault has left the data in a state that it should never have.
+    pub fn has_effect(&self) -> bool {
+        self.effect().is_some()
+    }
+
+    fn effect(&self) -> Option<&Effect> {
+        self.cause.as_ref()?.effect()
+    }
+}
+
+/// One entry for the cause, and one for the planned faults that had only its message.
+fn entries(all: &[Occurrence<'_>]) -> Vec<Accepted> {
+    let has_cause = all.iter().any(|it| it.result.cause.is_some());
+    let (unexplained, explained): (Vec<_>, Vec<_>) = all.iter().partition(|it| {
+        has_cause && it.result.cause.is_none() && it.seed.tracing() == Tracing::Done
+    });
+    let entry = |part: Vec<&Occurrence<'_>>| {
+        let verdict = part.iter().map(|it| it.result.reason.verdict()).min()?;
+        let failures = Vec::from_iter(part.iter().map(|it| (it.result, &it.template)));
+        Some(Accepted::of_failures(&failures, verdict))
+    };
+    [explained, unexplained].into_iter().filter_map(entry).collect()
+}
+
+/// The first of each set of equal items, in their order.
+fn distinct<T: Ord + Clone>(items: impl Iterator<Item = T>) -> Vec<T> {
+    let mut seen = BTreeSet::new();
+    items.filter(|item| seen.insert(item.clone())).collect()
+}
+
+#[cfg(test)]
+mod tests;

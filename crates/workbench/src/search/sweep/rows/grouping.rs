@@ -1,0 +1,114 @@
+//! Which failures have the same cause.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::plan::cases::{CaseResult, Cause, Extent, Template};
+use crate::plan::service::stable_hash;
+use crate::search::sweep::SeedResult;
+
+/// What the failures of one row have in common, the most informative kind first.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Identity {
+    Effect { operation: String, extent: Extent, is_acknowledged: bool },
+    Request(String, Template),
+    Assertion(Template),
+    Server(Template),
+}
+
+/// One failure in one seed.
+pub(super) struct Occurrence<'a> {
+    pub(super) seed: &'a SeedResult,
+    pub(super) result: &'a CaseResult,
+    /// The most general one that any seed has learned for its message.
+    pub(super) template: Template,
+}
+
+impl Identity {
+    pub(super) fn of(result: &CaseResult, template: Template) -> Self {
+        match &result.cause {
+            Some(Cause::Effect(effect)) => Self::Effect {
+                operation: effect.operation.clone(),
+                extent: effect.extent,
+                is_acknowledged: effect.is_acknowledged,
+            },
+            Some(Cause::Request(name)) => Self::Request(name.clone(), template),
+            None => Self::Assertion(template),
+        }
+    }
+
+    /// Six consonants, which spell neither a word nor the number of a row.
+    pub(super) fn name(&self) -> String {
+        const LETTERS: &[u8; 16] = b"bcdfghkmnprstvwz";
+        let hash = stable_hash(&match self {
+            Self::Effect { operation, extent, is_acknowledged } => {
+                format!("effect {} {is_acknowledged} {operation}", *extent as u8)
+            }
+            Self::Request(name, message) => format!("request {name}\n{}", message.as_str()),
+            Self::Assertion(message) => format!("assertion {}", message.as_str()),
+            Self::Server(message) => format!("server {}", message.as_str()),
+        });
+        // Similar messages must not get similar names, so the bits are mixed once more.
+        let hash = stable_hash(&format!("{:08x}", hash.swap_bytes())) as usize;
+        (2..8).map(|digit| char::from(LETTERS[(hash >> (4 * digit)) % LETTERS.len()])).collect()
+    }
+}
+
+/// The failures of each row, in the order of their seeds.
+pub(super) fn group(results: &[SeedResult]) -> BTreeMap<Identity, Vec<Occurrence<'_>>> {
+    let all = occurrences(results);
+    let mut identities = identities(&all);
+    join_series(&all, &mut identities);
+    let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (identity, occurrence) in identities.into_iter().zip(all) {
+        groups.entry(identity).or_default().push(occurrence);
+    }
+    groups
+}
+
+/// A failure need not recur in the reruns of its seed, so the seeds share their templates.
+fn occurrences(results: &[SeedResult]) -> Vec<Occurrence<'_>> {
+    let all = results.iter().flat_map(|seed| seed.proven_cases().map(move |it| (seed, it)));
+    let failures = Vec::from_iter(all.filter(|(_, result)| result.counts()));
+    let learned = BTreeSet::from_iter(failures.iter().filter_map(|(_, result)| {
+        Some((&result.case, result.assertion.as_ref()?.learned.as_ref()?))
+    }));
+    let template = |result: &CaseResult| {
+        let own = result.template();
+        let fitting = learned.iter().filter(|it| *it.0 == result.case && it.1.matches(&own));
+        fitting.map(|it| it.1).max_by_key(|it| it.mask_count()).cloned().unwrap_or(own)
+    };
+    let occurrence = |&(seed, result)| Occurrence { seed, result, template: template(result) };
+    failures.iter().map(occurrence).collect()
+}
+
+/// A failure without a cause gets the one that another seed has found for its case and message.
+fn identities(all: &[Occurrence<'_>]) -> Vec<Identity> {
+    let own = |it: &Occurrence<'_>| Identity::of(it.result, it.template.clone());
+    let mut causes = BTreeMap::new();
+    for traced in all.iter().filter(|it| it.result.cause.is_some()) {
+        causes.entry((&traced.result.case, &traced.template)).or_insert(traced);
+    }
+    let identity = |it: &Occurrence<'_>| match causes.get(&(&it.result.case, &it.template)) {
+        Some(traced) if it.result.cause.is_none() => own(traced),
+        _ => own(it),
+    };
+    all.iter().map(identity).collect()
+}
+
+/// An assertion in a loop has a message for each input. Messages that it has reported together get
+/// the least of their identities.
+fn join_series(all: &[Occurrence<'_>], identities: &mut [Identity]) {
+    let mut firsts = BTreeMap::new();
+    for (index, Occurrence { seed, result, .. }) in all.iter().enumerate() {
+        let series = result.assertion.as_ref().and_then(|assertion| assertion.series);
+        if series.is_none() || !matches!(identities[index], Identity::Assertion(_)) {
+            continue;
+        }
+        let first = *firsts.entry((seed.seed, series, result.reason.verdict())).or_insert(index);
+        let (one, other) = (&identities[first], &identities[index]);
+        if one != other {
+            let (kept, replaced) = (one.min(other).clone(), one.max(other).clone());
+            identities.iter_mut().filter(|it| **it == replaced).for_each(|it| it.clone_from(&kept));
+        }
+    }
+}

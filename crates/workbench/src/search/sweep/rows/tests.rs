@@ -1,0 +1,109 @@
+use super::*;
+use crate::plan::cases::samples::{after_request, failure, half_done};
+use crate::search::sweep::Verdict;
+use crate::search::sweep::acceptance::Acceptance;
+use crate::search::sweep::problems::Problem;
+use crate::search::sweep::tests::result;
+
+fn seeds<const N: usize>(cases: [Vec<CaseResult>; N]) -> Vec<SeedResult> {
+    let seed = |(number, cases)| SeedResult { cases, ..result(number, 1, Some("test-failed")) };
+    (0..).zip(cases).map(seed).collect()
+}
+
+fn wrong(result: CaseResult) -> CaseResult {
+    CaseResult { reason: Reason::MustPass, ..result }
+}
+
+/// The seeds of each row. Accepting a row must remove that row, and leave the names of the others.
+fn grouped(results: &[SeedResult]) -> Vec<Vec<u64>> {
+    let rows = of(results);
+    for row in &rows {
+        let acceptance = Acceptance(row.entries.clone());
+        let left = of(&Vec::from_iter(results.iter().map(|it| acceptance.filter(it))));
+        let others = rows.iter().map(|it| &it.name).filter(|name| **name != row.name);
+        assert!(left.iter().map(|it| &it.name).eq(others), "{row:?} leaves {left:?}");
+    }
+    rows.into_iter().map(|row| row.seeds).collect()
+}
+
+#[test]
+fn an_effect_is_one_row_across_cases_and_messages() {
+    let results = seeds([
+        vec![half_done("refund", "", &["audit"])],
+        vec![failure("pay", "got 90")],
+        vec![wrong(half_done("pay", "got 90", &["credit", "credit"]))],
+    ]);
+    assert_eq!(grouped(&results), [[2, 0, 1]]);
+    assert_eq!(of(&results)[0].name, of(&results[..1])[0].name);
+    insta::assert_snapshot!(describe(&of(&results)), @r"
+    Row 1 is wrong (seeds 2, 0 and 1):
+      POST /transfer is half done
+      committed  debit
+      missing    credit (2 times)
+      also       audit is missing or repeated in other seeds
+      fault      1 things
+      case       pay and refund
+      message    got 90
+      why        Without `allow-failure`, each execution must pass.
+    ");
+}
+
+#[test]
+fn other_answers_and_other_requests_are_other_rows() {
+    let results = seeds([
+        vec![wrong(failure("pay", "assert 2 == 1")), wrong(failure("join", "assert 409 == 201"))],
+        vec![after_request("pay", "a.go:1: duplicate", "EVAL")],
+        vec![after_request("pay", "a.go:1: duplicate", "SETNX")],
+        vec![after_request("join", "b.go:2: duplicate", "EVAL")],
+    ]);
+    assert_eq!(grouped(&results), [vec![0], vec![0], vec![1, 3], vec![2]]);
+}
+
+#[test]
+fn a_template_applies_to_its_case_in_all_seeds() {
+    let mut learned = failure("pay", "bob has 0");
+    learned.assertion.iter_mut().for_each(|it| it.learned = Some("<*> has 0".to_owned().into()));
+    let [same, other] = ["pay", "join"].map(|case| failure(case, "ann has 0"));
+    assert_eq!(grouped(&seeds([vec![same], vec![learned], vec![other]])), [vec![0, 1], vec![2]]);
+}
+
+#[test]
+fn the_messages_that_a_loop_reports_together_are_one_row() {
+    let in_loop = |messages: &[&str]| {
+        let mut all = Vec::from_iter(messages.iter().map(|message| failure("pay", message)));
+        all.iter_mut().flat_map(|it| &mut it.assertion).for_each(|it| it.series = Some(0));
+        all
+    };
+    let results = seeds([&["c"][..], &["b", "c"], &["a", "b"], &["d"]].map(in_loop));
+    assert_eq!(grouped(&results), [vec![0, 1, 2], vec![3]]);
+}
+
+#[test]
+fn accepting_a_row_leaves_the_other_problems_of_its_seed() {
+    let mut results = seeds([vec![wrong(failure("pay", "got 2"))]]);
+    let exit = Some("db exited".to_owned().into());
+    results[0].problems = vec![
+        Problem { kinds: vec!["node-exited".into()], sentence: "An exit.".into(), server: exit },
+        Problem { kinds: Vec::new(), sentence: "A limit.".into(), server: None },
+    ];
+    let entries = Vec::from_iter(of(&results).into_iter().flat_map(|row| row.entries));
+    for (accepted, verdict, sentence) in [
+        (0..1, Verdict::Invalid, "An exit."),
+        (1..2, Verdict::Invalid, "The test failed in pay: got 2"),
+        (0..2, Verdict::Unknown, "A limit."),
+    ] {
+        let result = Acceptance(entries[accepted].to_vec()).filter(&results[0]);
+        assert_eq!((result.validity, &*result.sentence), (verdict, sentence));
+    }
+}
+
+#[test]
+fn a_long_message_shows_its_difference() {
+    let (lines, words) = ("same: 1\n".repeat(50), "same: 1, ".repeat(99));
+    for message in [format!("mismatch\n{lines}+ charges: 2\n{lines}"), words + "charges: 2"] {
+        let rows = of(&seeds([vec![failure("pay", &message)]]));
+        let text = describe(&rows);
+        assert!(text.contains("charges: 2") && text.len() < message.len(), "{text}");
+        assert!(overview(&rows).lines().all(|line| line.chars().count() <= 80));
+    }
+}

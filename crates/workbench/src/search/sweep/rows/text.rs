@@ -1,0 +1,166 @@
+//! A row as text and as a value of the results.
+
+use std::fmt::Write as _;
+
+use glomers_check::Value;
+use glomers_protocol::text::{count, escape, list};
+
+use super::CaseRow;
+use crate::plan::cases::{CaseVerdict, Cause, Effect, Write};
+use crate::text::{bounded, joined};
+
+const COLUMNS: usize = 80;
+/// The page and the results have whole messages.
+const MAX_LINES: usize = 12;
+const MAX_LINE_BYTES: usize = 400;
+/// The same for a line that only accompanies a diff, or introduces another message.
+const CONTEXT_CHARS: usize = 136;
+
+/// A paragraph for each row of the cases. Text from programs is escaped.
+pub(in crate::search::sweep) fn describe(rows: &[CaseRow]) -> String {
+    let mut text = String::new();
+    for (number, row) in (1..).zip(rows).filter(|(_, row)| !row.is_of_server()) {
+        let verdict = if row.verdict == CaseVerdict::Wrong { "is wrong" } else { "needs review" };
+        let noun = if row.seeds.len() == 1 { "seed" } else { "seeds" };
+        let seeds = list(&row.seeds, 4);
+        let _ = writeln!(text, "Row {number} {verdict} ({noun} {seeds}):\n{}", row.details());
+    }
+    text
+}
+
+/// A table with one line for each row. Text from programs is escaped.
+pub(in crate::search::sweep) fn overview(rows: &[CaseRow]) -> String {
+    if rows.is_empty() {
+        return String::new();
+    }
+    let mut text = "  row  name    result  cause\n".to_owned();
+    for (number, row) in (1..).zip(rows) {
+        let start = format!("{number:5}  {}  {:6}  ", row.name, row.verdict.name());
+        let title = without_middle(&escape(&row.title()), COLUMNS - start.len());
+        let _ = writeln!(text, "{start}{title}");
+    }
+    text + "\n"
+}
+
+impl CaseRow {
+    /// Its effect, or else its message, in one line of any length.
+    pub fn headline(&self) -> String {
+        self.effect().map_or_else(|| joined(self.message.split_whitespace(), " "), Effect::headline)
+    }
+
+    /// Its effect, or else the start of its message with its first case.
+    pub fn title(&self) -> String {
+        let title = match (self.effect(), self.cases.first(), self.entries.first()) {
+            (None, Some(case), Some(entry)) => format!("{case}: {}", entry.title()),
+            _ => self.headline(),
+        };
+        without_middle(&title, CONTEXT_CHARS)
+    }
+
+    /// The writes of its effect, each with a label that says what became of it.
+    pub fn writes(&self) -> Vec<(&'static str, String)> {
+        let writes = self.effect().into_iter().flat_map(|it| it.writes.chunk_by(Write::eq));
+        let writes = writes.map(|equal| match equal.len() {
+            1 => (equal[0].outcome.name(), equal[0].name.clone()),
+            times => (equal[0].outcome.name(), format!("{} ({times} times)", equal[0].name)),
+        });
+        let others = self.other_writes.iter();
+        let others =
+            others.map(|it| ("also", format!("{it} is missing or repeated in other seeds")));
+        writes.chain(others).collect()
+    }
+
+    /// The indented lines that explain it. Text from programs is escaped.
+    pub fn details(&self) -> String {
+        let case = vec![("case", list(&self.cases, 2))];
+        let fault = vec![("fault", self.fault.clone())];
+        let why = vec![("why", self.reason.clone())];
+        let (mut text, mut lines) = match self.effect() {
+            Some(effect) => (
+                format!("  {}\n", escape(&effect.headline())),
+                [self.writes(), fault, case, self.message_lines(), why].concat(),
+            ),
+            None => (String::new(), [case, self.message_lines(), fault, why].concat()),
+        };
+        lines.retain(|(_, line)| !line.is_empty());
+        let width = lines.iter().map(|(label, _)| label.len()).max().unwrap_or(0);
+        for (label, line) in lines {
+            let _ = writeln!(text, "  {label:width$}  {}", escape(&line));
+        }
+        text
+    }
+
+    fn message_lines(&self) -> Vec<(&'static str, String)> {
+        let others = self.other_messages.iter().map(|it| it.lines().next().unwrap_or_default());
+        let others = others.map(|line| without_middle(line, CONTEXT_CHARS)).collect();
+        let labeled = |label, lines| std::iter::once(label).chain(std::iter::repeat("")).zip(lines);
+        labeled("message", excerpt(&self.message)).chain(labeled("also", ends(others))).collect()
+    }
+
+    /// Its map in the results.
+    pub(in crate::search::sweep) fn to_value(&self) -> Value {
+        let strings = |texts: &[String]| Value::Vector(texts.iter().map(Value::string).collect());
+        let cause = self.cause.as_ref().map(|cause| match cause {
+            Cause::Request(name) => ("request", Value::string(name)),
+            Cause::Effect(effect) => ("effect", effect_value(effect, strings(&self.other_writes))),
+        });
+        let entries = [
+            ("name", Value::string(&self.name)),
+            ("fate", self.verdict.name().into()),
+            ("cases", strings(&self.cases)),
+            ("message", Value::string(&self.message)),
+            ("other-messages", strings(&self.other_messages)),
+            ("fault", Value::string(&self.fault)),
+            ("reason", Value::string(&self.reason)),
+            ("seeds", Value::Vector(self.seeds.iter().map(|&seed| seed.into()).collect())),
+            ("run", self.run.as_ref().map_or(Value::Nil, Value::string)),
+        ];
+        Value::record(entries.into_iter().chain(cause))
+    }
+}
+
+fn effect_value(effect: &Effect, other_writes: Value) -> Value {
+    let write = |it: &Write| Value::record([("name", &*it.name), ("outcome", it.outcome.name())]);
+    Value::record([
+        ("headline", Value::string(effect.headline())),
+        ("operation", Value::string(&effect.operation)),
+        ("extent", serde_json::json!(effect.extent).as_str().map_or(Value::Nil, Value::from)),
+        ("acknowledged?", effect.is_acknowledged.into()),
+        ("writes", Value::Vector(effect.writes.iter().map(write).collect())),
+        ("other-writes", other_writes),
+    ])
+}
+
+/// The lines of a message that show what differs. Of a long diff, those are its changes.
+fn excerpt(message: &str) -> Vec<String> {
+    let lines = message.lines().map(|line| joined(line.split_whitespace(), " "));
+    let mut lines = Vec::from_iter(lines.filter(|line| !line.is_empty()));
+    let is_change = |line: &String| line.starts_with(['-', '+']);
+    let is_long = lines.len() > MAX_LINES || lines.iter().any(|it| it.len() > MAX_LINE_BYTES);
+    if is_long && lines[1..].iter().any(is_change) {
+        lines[0] = without_middle(&lines[0], CONTEXT_CHARS);
+        lines[1..].iter_mut().filter(|line| !is_change(line)).for_each(|line| *line = "…".into());
+        lines.dedup_by(|line, previous| line == "…" && previous == "…");
+    }
+    ends(lines).into_iter().map(|line| bounded(line, MAX_LINE_BYTES)).collect()
+}
+
+/// The first and the last lines.
+fn ends(mut lines: Vec<String>) -> Vec<String> {
+    if lines.len() > MAX_LINES + 1 {
+        let omitted = MAX_LINES / 2..lines.len() - MAX_LINES / 2;
+        let note = format!("… {}", count(omitted.len() as u64, "more line"));
+        lines.splice(omitted, [note]);
+    }
+    lines
+}
+
+/// A line of at most this length. Its end often has the result.
+fn without_middle(line: &str, limit_chars: usize) -> String {
+    let mut characters = Vec::from_iter(line.chars());
+    if characters.len() > limit_chars {
+        let end = characters.len() - (limit_chars - 1) / 2;
+        characters.splice(limit_chars / 2..end, ['…']);
+    }
+    String::from_iter(characters)
+}
