@@ -1,13 +1,13 @@
 //! The folder of a scenario, and the commands that a user would run in it.
 
 use std::io::Write;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::{env, fs, mem};
 
 use serde_json::Value;
 
-use super::scenario::{Bug, Scenario};
-use crate::support::{Ended, Sandbox, workbench_program};
+use crate::support::{Ended, Sandbox, compile, has_virtual_time, workbench_program};
 
 /// The absolute path of another build of `glomers` to test.
 const PROGRAM: &str = "GLOMERS_PROGRAM";
@@ -21,29 +21,79 @@ pub(super) enum Verdict {
 }
 
 /// A command has ended with an error instead of a verdict.
+#[derive(Debug)]
 pub(super) struct CommandError;
 
 pub(super) struct Sweep {
     pub(super) verdict: Verdict,
-    /// The rows that have a stored run.
+    /// The rows that are wrong or need review.
     pub(super) rows: Vec<Row>,
+    pub(super) report: String,
+    results: Value,
+}
+
+impl Sweep {
+    /// How many seeds it takes to try all planned runs.
+    pub(super) fn seeds_needed(&self) -> Result<u64, CommandError> {
+        self.results["coverage"]["seeds-needed"].as_u64().ok_or(CommandError)
+    }
+
+    pub(super) fn has_accepted_result(&self) -> bool {
+        let mut cases = self.results["cases"].as_array().into_iter().flatten();
+        cases.any(|case| case["accepted"].as_u64() > Some(0))
+    }
 }
 
 pub(super) struct Row {
+    pub(super) name: Option<String>,
     pub(super) is_wrong: bool,
+    pub(super) operation: Option<String>,
+    /// `none`, `part` or `twice`.
+    pub(super) effect: Option<String>,
     pub(super) seed: u64,
-    /// The directory of the seed's run, relative to the project.
-    pub(super) run: String,
+    /// The directory of the seed's run, relative to the project, if it is stored.
+    pub(super) run: Option<String>,
 }
 
 impl Row {
-    fn parse(row: &Value) -> Option<Self> {
-        Some(Self {
+    fn parse(row: &Value) -> Self {
+        let text = |value: &Value| value.as_str().map(str::to_owned);
+        Self {
+            name: text(&row["name"]),
             is_wrong: row["fate"] == "wrong",
-            seed: row["seeds"][0].as_u64()?,
-            run: format!("store/test/{}", row["run"].as_str()?),
-        })
+            operation: text(&row["effect"]["operation"]),
+            effect: text(&row["effect"]["extent"]),
+            seed: row["seeds"][0].as_u64().expect("a row has a seed"),
+            run: row["run"].as_str().map(|run| format!("store/test/{run}")),
+        }
     }
+}
+
+/// A service and its test suite, compiled from the folder with its name.
+pub(super) struct Program {
+    name: &'static str,
+    build: Sandbox,
+}
+
+impl Program {
+    /// Without virtual time, skips the calling test instead.
+    pub(super) fn compile(name: &'static str) -> Option<Self> {
+        let build = has_virtual_time().then(Sandbox::new)?;
+        let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/generated_suites");
+        let files = [name, "common"].map(|folder| c_files(&sources, folder)).concat().join(" ");
+        compile(&sources, &format!("cc -o {} {files}", build.path().join(name).display()));
+        Some(Self { name, build })
+    }
+}
+
+fn c_files(sources: &Path, folder: &str) -> Vec<String> {
+    let entries = fs::read_dir(sources.join(folder)).expect("readable").flatten();
+    let mut files: Vec<_> = entries
+        .filter(|entry| entry.path().extension().is_some_and(|extension| extension == "c"))
+        .map(|entry| format!("{folder}/{}", entry.file_name().to_string_lossy()))
+        .collect();
+    files.sort();
+    files
 }
 
 pub(super) struct Project {
@@ -53,64 +103,62 @@ pub(super) struct Project {
 }
 
 impl Project {
-    pub(super) fn new(bank: &Path) -> Self {
+    pub(super) fn new(program: &Program) -> Self {
         let sandbox = Sandbox::new();
-        fs::hard_link(bank, sandbox.path().join("bank")).expect("both are temporary files");
+        fs::hard_link(program.build.path().join(program.name), sandbox.path().join(program.name))
+            .expect("both are temporary files");
         let transcript = fs::File::create(sandbox.path().join("transcript.txt")).expect("writable");
         Self { sandbox, transcript }
     }
 
+    pub(super) fn path(&self) -> &Path {
+        self.sandbox.path()
+    }
+
     /// Leaves the folder on disk, and returns its path.
     pub(super) fn persist(self) -> PathBuf {
-        let path = self.sandbox.path().to_owned();
+        let path = self.path().to_owned();
         mem::forget(self.sandbox);
         path
     }
 
-    pub(super) fn sweep(&self, scenario: &Scenario) -> Result<Sweep, CommandError> {
-        let options = format!("--seeds {:?} -x --format json", scenario.sweep_seeds());
-        let ended = self.sweep_with(scenario, &options);
+    /// Writes the cluster file for the following commands.
+    pub(super) fn configure(&self, text: &str) {
+        self.sandbox.write("cluster.toml", text);
+        writeln!(&self.transcript, "$ cat cluster.toml\n{text}").expect("writable");
+    }
+
+    pub(super) fn sweep(&self, seeds: Range<u64>, options: &str) -> Result<Sweep, CommandError> {
+        let ended = self.sweep_with(&format!("--seeds {seeds:?} --format json {options}"));
         let results: Value = ended.stdout.parse().map_err(|_| CommandError)?;
-        let rows = results["rows"].as_array().into_iter().flatten();
-        Ok(Sweep { verdict: verdict(&ended)?, rows: rows.filter_map(Row::parse).collect() })
+        let rows = results["rows"].as_array().into_iter().flatten().map(Row::parse).collect();
+        Ok(Sweep { verdict: verdict(&ended)?, rows, report: ended.stderr, results })
     }
 
     /// Sweeps one seed, whose run becomes `store/latest`.
-    pub(super) fn sweep_seed(
-        &self,
-        scenario: &Scenario,
-        seed: u64,
-    ) -> Result<Verdict, CommandError> {
-        verdict(&self.sweep_with(scenario, &format!("--seed {seed}")))
+    pub(super) fn sweep_seed(&self, seed: u64, options: &str) -> Result<Verdict, CommandError> {
+        verdict(&self.sweep_with(&format!("--seed {seed} {options}")))
     }
 
-    pub(super) fn keep(&self, run: &str) -> Result<(), CommandError> {
-        let ended = self.glomers(&format!("keep {run} --max-seeds 2"));
-        if ended.code == Some(0) { Ok(()) } else { Err(CommandError) }
+    /// Accepts rows of the latest sweep, by their numbers or names.
+    pub(super) fn accept(&self, rows: &[String]) -> Result<(), CommandError> {
+        self.succeed(&format!("accept {}", rows.join(" ")))
     }
 
-    pub(super) fn replay_regressions(&self, scenario: &Scenario) -> Result<Verdict, CommandError> {
-        self.configure(scenario);
+    pub(super) fn keep(&self, row: &Row) -> Result<(), CommandError> {
+        self.succeed(&format!("keep {} --max-seeds 2", row.run.as_ref().ok_or(CommandError)?))
+    }
+
+    pub(super) fn replay_regressions(&self) -> Result<Verdict, CommandError> {
         verdict(&self.glomers("replay regressions"))
     }
 
-    /// Whether a test case has seen the bug in a stored run, according to the programs' own logs.
-    pub(super) fn has_seen(&self, bug: Bug, run: &str) -> bool {
-        let logs = self.sandbox.path().join(run).join("node-logs");
-        ["test.log", "api.log"].iter().any(|name| {
-            fs::read_to_string(logs.join(name)).is_ok_and(|log| log.contains(bug.symptom()))
-        })
+    fn sweep_with(&self, options: &str) -> Ended {
+        self.glomers(&format!("sweep cluster.toml -j 1 {options}"))
     }
 
-    fn sweep_with(&self, scenario: &Scenario, options: &str) -> Ended {
-        self.configure(scenario);
-        self.glomers(&format!("sweep bank.toml -j 1 {options} {}", scenario.sweep_options()))
-    }
-
-    fn configure(&self, scenario: &Scenario) {
-        let text = scenario.cluster_file();
-        self.sandbox.write("bank.toml", &text);
-        writeln!(&self.transcript, "$ cat bank.toml\n{text}").expect("writable");
+    fn succeed(&self, line: &str) -> Result<(), CommandError> {
+        if self.glomers(line).code == Some(0) { Ok(()) } else { Err(CommandError) }
     }
 
     fn glomers(&self, line: &str) -> Ended {

@@ -1,34 +1,9 @@
-// A bank and its test suite, in one program. C keeps a sweep cheap.
+// A bank and its test suite, in one program with the roles `store`, `api` and `suite`.
 //
-//   bank store|api|suite [OPTION]... [KIND=NAME]... [--only NAME]
-//
-// An option is a `Bug`, a `Format` or a `Variation` of ../scenario.rs. KIND is a `Case`.
-#include <stdbool.h>
+// An option is a `Bug`, a `Format` or a `Variation` of scenario.rs. A case's kind is a `Case`.
+#include "../common/common.h"
 
-enum { WORD = 32, TEXT = 256, MAX_CASES = 8 };
 enum { OPENING_BALANCE = 100, AMOUNT = 10 };
-
-// main.c
-
-bool equal(const char *a, const char *b);
-bool has(const char *option);
-double now(void);
-void sleep_ms(int milliseconds);
-long random_id(void);
-
-// http.c
-
-// The result of a request is a number that is not negative, or one of these errors.
-enum { UNAVAILABLE = -1, DISCONNECTED = -2, TIMED_OUT = -3 };
-
-typedef struct {
-    const char *action, *account;
-    long id; // The idempotency key of a write. It is 0 for a read.
-} Request;
-
-// With a timeout of 0, waits forever.
-long http_call(const char *host, Request request, int timeout_seconds);
-_Noreturn void http_serve(long (*handle)(Request));
 
 // service.c
 
@@ -37,40 +12,4 @@ long handle_api(Request request);
 
 // suite.c
 
-typedef struct {
-    char message[TEXT]; // Empty if nothing has failed.
-    bool is_assertion;
-    int line;
-} Failure;
-
-typedef struct {
-    Failure body, teardown;
-    double body_seconds, seconds;
-} Attempt;
-
-typedef struct {
-    const char *kind, *name;
-    Attempt first, rerun;
-} Case;
-
-static inline bool is_set(const Failure *failure) { return failure->message[0]; }
-
-static inline bool has_failed(const Attempt *attempt) {
-    return is_set(&attempt->body) || is_set(&attempt->teardown);
-}
-
 int run_suite(Case *cases, int count);
-
-// formats.c
-
-// Writes results as a real runner does. Any function may be null.
-typedef struct {
-    void (*begin_suite)(void);
-    void (*begin_case)(const char *name);
-    void (*log)(int line, const char *text);
-    void (*fail)(int line, const char *text);
-    void (*end_case)(const char *name, const Attempt *attempt);
-    void (*end_suite)(const Case *cases, int count, int failed);
-} Format;
-
-Format chosen_format(void);

@@ -1,56 +1,9 @@
-// The command line, the clock and random numbers.
-#include <assert.h>
-#include <signal.h>
-#include <stdio.h>
-#include <string.h>
-#include <sys/random.h>
-#include <time.h>
-#include <unistd.h>
-
 #include "bank.h"
 
-static char **arguments;
-
-bool equal(const char *a, const char *b) { return strcmp(a, b) == 0; }
-
-bool has(const char *option) {
-    for (char **argument = arguments; *argument; argument++)
-        if (equal(*argument, option)) return true;
-    return false;
-}
-
-double now(void) {
-    struct timespec time;
-    clock_gettime(CLOCK_REALTIME, &time);
-    return time.tv_sec + time.tv_nsec / 1e9;
-}
-
-void sleep_ms(int milliseconds) { usleep(milliseconds * 1000); }
-
-long random_id(void) {
-    unsigned bits;
-    ssize_t size = getrandom(&bits, sizeof bits, 0);
-    assert(size == sizeof bits);
-    return 1000000000L + bits;
-}
-
 int main(int argc, char **argv) {
-    assert(argc > 1);
-    arguments = argv + 2;
-    signal(SIGPIPE, SIG_IGN);
-    setvbuf(stdout, NULL, _IOLBF, 0);
+    static Case cases[MAX_CASES];
+    int count = start_process(argc, argv, cases);
     if (equal(argv[1], "store")) run_store();
     if (equal(argv[1], "api")) http_serve(handle_api);
-
-    static Case cases[MAX_CASES];
-    int count = 0;
-    const char *only = has("--only") ? argv[argc - 1] : NULL;
-    for (int i = 2; i < argc; i++) {
-        char *name = strchr(argv[i], '=');
-        if (!name || (only && !equal(name + 1, only))) continue;
-        *name++ = '\0';
-        assert(count < MAX_CASES);
-        cases[count++] = (Case){.kind = argv[i], .name = name};
-    }
     return run_suite(cases, count);
 }

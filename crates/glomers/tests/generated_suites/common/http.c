@@ -1,4 +1,4 @@
-// Minimal HTTP, with one request per connection.
+// TCP, and minimal HTTP with one request per connection.
 #include <err.h>
 #include <errno.h>
 #include <netdb.h>
@@ -9,11 +9,11 @@
 #include <sys/time.h>
 #include <unistd.h>
 
-#include "bank.h"
+#include "common.h"
 
 enum { REPLY_SIZE = 4 };
 
-static struct addrinfo *resolve(const char *host) {
+struct addrinfo *resolve(const char *host) {
     struct addrinfo *address, hints = {.ai_family = AF_INET, .ai_socktype = SOCK_STREAM};
     if (getaddrinfo(host, "7000", &hints, &address)) errx(1, "can't resolve %s", host);
     return address;
@@ -23,6 +23,24 @@ static void set_timeout(int fd, int seconds) {
     struct timeval timeout = {.tv_sec = seconds};
     setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
+}
+
+int tcp_connect(const struct addrinfo *address, int timeout_seconds) {
+    int fd = socket(AF_INET, SOCK_STREAM, 0);
+    set_timeout(fd, timeout_seconds);
+    if (connect(fd, address->ai_addr, address->ai_addrlen) == 0) return fd;
+    close(fd);
+    return DISCONNECTED;
+}
+
+int tcp_listen(void) {
+    struct addrinfo *address = resolve("0.0.0.0");
+    int listener = socket(AF_INET, SOCK_STREAM, 0);
+    setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
+    if (bind(listener, address->ai_addr, address->ai_addrlen) || listen(listener, 64))
+        err(1, "can't listen");
+    puts("listening");
+    return listener;
 }
 
 // Reads a message, which may arrive in pieces. Returns the offset of its body, or an error.
@@ -44,16 +62,13 @@ static long read_reply(int fd) {
 }
 
 long http_call(const char *host, Request request, int timeout_seconds) {
-    static struct addrinfo *address; // Each process calls only one host.
+    static struct addrinfo *address; // Each process calls only one HTTP server.
     if (!address) address = resolve(host);
-    int fd = socket(AF_INET, SOCK_STREAM, 0);
-    set_timeout(fd, timeout_seconds);
-    long result = DISCONNECTED;
-    if (connect(fd, address->ai_addr, address->ai_addrlen) == 0) {
-        dprintf(fd, "%s /%s/%s HTTP/1.1\r\nIdempotency-Key: %ld\r\nHost: %s\r\n\r\n",
-                request.id ? "POST" : "GET", request.action, request.account, request.id, host);
-        result = read_reply(fd);
-    }
+    int fd = tcp_connect(address, timeout_seconds);
+    if (fd < 0) return fd;
+    dprintf(fd, "%s /%s/%s HTTP/1.1\r\nIdempotency-Key: %ld\r\nHost: %s\r\n\r\n",
+            request.id ? "POST" : "GET", request.action, request.account, request.id, host);
+    long result = read_reply(fd);
     close(fd);
     return result;
 }
@@ -71,12 +86,7 @@ static void respond(int fd, long (*handle)(Request)) {
 }
 
 void http_serve(long (*handle)(Request)) {
-    struct addrinfo *address = resolve("0.0.0.0");
-    int listener = socket(AF_INET, SOCK_STREAM, 0);
-    setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
-    if (bind(listener, address->ai_addr, address->ai_addrlen) || listen(listener, 64))
-        err(1, "can't listen");
-    puts("listening");
+    int listener = tcp_listen();
     for (;;) {
         int fd = accept(listener, NULL, NULL);
         set_timeout(fd, 1);

@@ -6,11 +6,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "bank.h"
+#include "common.h"
 
 static double suite_start;
 
-static void print_line(int line, const char *text) { printf("[bank:%d] %s\n", line, text); }
+static void print_line(int line, const char *text) { printf("[app:%d] %s\n", line, text); }
 
 // ISO 8601 with microseconds, and without a zone.
 static const char *timestamp(double time) {
@@ -30,7 +30,7 @@ static void tap_result(const char *name, const Failure *failure) {
     tap_results++;
     if (!is_set(failure)) return;
     tap_failures++;
-    printf("  %s\n  %s: %s\n      at Context.<anonymous> (test/bank.js:%d:5)\n", failure->message,
+    printf("  %s\n  %s: %s\n      at Context.<anonymous> (test/app.js:%d:5)\n", failure->message,
            failure->is_assertion ? "AssertionError" : "Error", failure->message, failure->line);
 }
 
@@ -56,7 +56,7 @@ static const char *go_test;
 
 static void go_event(const char *action, const char *fields) {
     if (!has("GoJson")) return;
-    printf("{\"Time\":\"%sZ\",\"Action\":\"%s\",\"Package\":\"bank\"", timestamp(now()), action);
+    printf("{\"Time\":\"%sZ\",\"Action\":\"%s\",\"Package\":\"app\"", timestamp(now()), action);
     if (go_test) printf(",\"Test\":\"%s\"", go_test);
     printf("%s}\n", fields);
 }
@@ -105,7 +105,7 @@ static void go_begin_case(const char *name) {
 }
 
 static void go_log(int line, const char *text) {
-    go_print(stdout, "    bank_test.go:%d: %s", line, text);
+    go_print(stdout, "    app_test.go:%d: %s", line, text);
 }
 
 static void go_end_case(const char *name, const Attempt *attempt) {
@@ -153,18 +153,18 @@ static void pytest_failure(const Failure *failure, bool is_teardown) {
             is_teardown ? "<error message=\"failed on teardown with &quot;%s: %s&quot;\">"
                         : "<failure message=\"%s: %s\">",
             type, failure->message);
-    fprintf(xml, "E       %s: %s\n\ntest_bank.py:%d: %s</%s>", type, failure->message,
+    fprintf(xml, "E       %s: %s\n\ntest_app.py:%d: %s</%s>", type, failure->message,
             failure->line, type, is_teardown ? "error" : "failure");
 }
 
 // pytest lists a failed case again if its teardown fails too.
 static void pytest_case(const char *name, const Attempt *attempt) {
     bool is_split = is_set(&attempt->body) && is_set(&attempt->teardown);
-    begin_testcase("test_bank", name, is_split ? attempt->body_seconds : attempt->seconds);
+    begin_testcase("test_app", name, is_split ? attempt->body_seconds : attempt->seconds);
     pytest_failure(&attempt->body, false);
     if (is_split) {
         fputs("</testcase>", xml);
-        begin_testcase("test_bank", name, attempt->seconds - attempt->body_seconds);
+        begin_testcase("test_app", name, attempt->seconds - attempt->body_seconds);
     }
     pytest_failure(&attempt->teardown, true);
     fputs("</testcase>", xml);
@@ -185,7 +185,7 @@ static const char *java_type(const Failure *failure) {
 }
 
 static void java_trace(const Failure *failure, const char *indent) {
-    fprintf(xml, "%s: %s\n%sat BankTest.check(BankTest.java:%d)\n", java_type(failure),
+    fprintf(xml, "%s: %s\n%sat AppTest.check(AppTest.java:%d)\n", java_type(failure),
             failure->message, indent, failure->line);
 }
 
@@ -209,12 +209,12 @@ static void java_failure(const Attempt *attempt, const char *prefix) {
 // Surefire reports the time of one attempt: the one that passed, or else the first.
 static void java_case(const Case *test) {
     bool is_flaky = has("Surefire") && has_failed(&test->first) && !has_failed(&test->rerun);
-    begin_testcase("BankTest", test->name, is_flaky ? test->rerun.seconds : test->first.seconds);
+    begin_testcase("AppTest", test->name, is_flaky ? test->rerun.seconds : test->first.seconds);
     java_failure(&test->first, is_flaky ? "flaky" : NULL);
     java_failure(&test->rerun, "rerun");
     if (has("Junit"))
         fprintf(xml,
-                "\n<system-out><![CDATA[\nunique-id: [engine:junit-jupiter]/[class:BankTest]"
+                "\n<system-out><![CDATA[\nunique-id: [engine:junit-jupiter]/[class:AppTest]"
                 "/[method:%s]\ndisplay-name: %s\n]]></system-out>\n",
                 test->name, test->name);
     fputs("</testcase>\n", xml);
@@ -223,7 +223,7 @@ static void java_case(const Case *test) {
 // JUnit's launcher lists the cases in the order of a hash map. Here, that is the reverse order.
 static void java_end_suite(const Case *cases, int count, int failed) {
     begin_xml();
-    begin_testsuite(has("Junit") ? "JUnit Jupiter" : "BankTest", count, failed);
+    begin_testsuite(has("Junit") ? "JUnit Jupiter" : "AppTest", count, failed);
     for (int i = 0; i < count; i++) java_case(&cases[has("Junit") ? count - 1 - i : i]);
     fputs("</testsuite>\n", xml);
     fclose(xml);

@@ -1,11 +1,11 @@
-//! What a seed generates: a bug, a suite and a sweep. The program in `bank` takes the names of
-//! these variants as its arguments.
+//! What a seed generates: a bug, a suite and a sweep. The program takes the names of these
+//! variants as its arguments.
 
 use std::collections::BTreeSet;
-use std::fmt::Debug;
 use std::ops::Range;
 
-use sha2::{Digest, Sha256};
+use crate::generated_suites::choices::Choices;
+use crate::generated_suites::format::Format;
 
 /// What the API does wrong after a request to the store has failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,24 +45,6 @@ impl Bug {
             Self::NoRecovery => "the pool is closed",
         }
     }
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Format {
-    Tap,
-    Go,
-    GoJson,
-    /// JUnit XML in the order of execution.
-    Pytest,
-    /// JUnit XML in another order.
-    Junit,
-    /// JUnit XML with one rerun of each failed case.
-    Surefire,
-}
-
-impl Format {
-    const ALL: [Self; 6] =
-        [Self::Tap, Self::Go, Self::Surefire, Self::Pytest, Self::Junit, Self::GoJson];
 }
 
 /// A difference that neither causes nor fixes a bug.
@@ -141,39 +123,20 @@ enum Faults {
     AllStrategies,
 }
 
-/// Random choices that depend only on the seed and a label, so a new one changes no other.
-#[derive(Clone, Copy)]
-struct Choices(u64);
-
-impl Choices {
-    fn number(self, label: impl Debug) -> u16 {
-        let hash = Sha256::digest(format!("{} {label:?}", self.0));
-        u16::from_le_bytes([hash[0], hash[1]])
-    }
-
-    fn one_in(self, count: u16, label: impl Debug) -> bool {
-        self.number(label).is_multiple_of(count)
-    }
-
-    fn pick<T: Copy>(self, label: &str, values: &[T]) -> T {
-        values[usize::from(self.number(label)) % values.len()]
-    }
-
-    /// One case that writes and can see the bug, and some others, in a random order.
-    fn cases(self, bug: Option<Bug>) -> Vec<Case> {
-        let writers: &[Case] = match bug {
-            Some(Bug::Doubled | Bug::Lost | Bug::SwallowedError) => &[Case::Deposit],
-            Some(Bug::HalfDone) => &[Case::Transfer],
-            Some(Bug::Hang | Bug::NoRecovery) | None => {
-                &[Case::Deposit, Case::UncheckedDeposit, Case::Transfer]
-            }
-        };
-        let mut cases = vec![Case::Balance, Case::Health, Case::Offline];
-        cases.retain(|case| self.one_in(2, case));
-        cases.push(self.pick("writer", writers));
-        cases.sort_by_key(|case| self.number(("order", case)));
-        cases
-    }
+/// One case that writes and can see the bug, and some others, in a random order.
+fn choose_cases(choices: Choices, bug: Option<Bug>) -> Vec<Case> {
+    let writers: &[Case] = match bug {
+        Some(Bug::Doubled | Bug::Lost | Bug::SwallowedError) => &[Case::Deposit],
+        Some(Bug::HalfDone) => &[Case::Transfer],
+        Some(Bug::Hang | Bug::NoRecovery) | None => {
+            &[Case::Deposit, Case::UncheckedDeposit, Case::Transfer]
+        }
+    };
+    let mut cases = vec![Case::Balance, Case::Health, Case::Offline];
+    cases.retain(|case| choices.one_in(2, case));
+    cases.push(choices.pick("writer", writers));
+    cases.sort_by_key(|case| choices.number(("order", case)));
+    cases
 }
 
 #[derive(Debug, Clone)]
@@ -197,7 +160,7 @@ impl Scenario {
         let mut scenario = Self {
             bug,
             format: Format::ALL[(round + index) % Format::ALL.len()],
-            cases: choices.cases(bug),
+            cases: choose_cases(choices, bug),
             variations: variations.filter(|variation| choices.one_in(2, variation)).collect(),
             faults: match choices.number("faults") % 10 {
                 0 => Faults::AllStrategies,
@@ -294,14 +257,7 @@ impl Scenario {
         for &case in &self.cases {
             run += &format!(" \"{case:?}={}\"", self.name(case));
         }
-        let mut table = format!("[test]\nrun = '{run}'\n");
-        if self.has(Variation::CaseKey) {
-            table += &format!("case = '{run} --only {{case}}'\n");
-        }
-        if matches!(self.format, Format::Pytest | Format::Junit | Format::Surefire) {
-            table += "results = 'junit.xml'\n";
-        }
-        table
+        self.format.test_table(&run, self.has(Variation::CaseKey))
     }
 
     fn name(&self, case: Case) -> String {
