@@ -3,7 +3,7 @@
 pub use crate::plan::cases::{CaseRequest, CaseResult, CaseVerdict, Ruling};
 pub use crate::plan::cluster_file::accepted::Accepted;
 pub use crate::plan::cluster_file::case_placeholder::CasePlaceholder;
-pub use crate::plan::cluster_file::definition::CASE;
+pub use crate::plan::cluster_file::definition::{CASE, STATE, STATE_TOO_LARGE};
 pub use crate::plan::service::{Survey, TestRule};
 pub use crate::plan::suite::{
     CaseReport, CaseStatus, GROUP_SEPARATOR, Message, SuiteEnd, SuiteReport,
@@ -16,8 +16,9 @@ pub use crate::run::servers::folders::VOLUMES;
 pub use crate::search::experiment::run_experiment_with;
 pub use crate::search::judge::{Run, judge_replay};
 pub use crate::search::shrink::brief::shrink_briefly;
+pub use crate::search::sweep::acceptance::Acceptance;
 pub use crate::search::sweep::campaign::{Campaign, RunJob};
-pub use crate::search::sweep::cases::{CaseRow, CaseTable, CaseTally};
+pub use crate::search::sweep::cases::{CaseTable, CaseTally};
 pub use crate::search::sweep::coverage::{PlanCoverage, ServiceResult};
 pub use crate::search::sweep::doubts::Doubt;
 pub use crate::search::sweep::effects::{Effects, Roster, StrategyEffects};
@@ -25,7 +26,9 @@ pub use crate::search::sweep::grid::{Cell, Grid};
 pub use crate::search::sweep::limits::Limits;
 pub use crate::search::sweep::probe::baseline::{ProbeError, baseline, fit_to_test};
 pub use crate::search::sweep::probe::{Subject, probe};
+pub use crate::search::sweep::problems::Problem;
 pub use crate::search::sweep::report::doubts;
+pub use crate::search::sweep::rows::CaseRow;
 pub use crate::search::sweep::strategies::{STRATEGIES, Strategy};
 pub use crate::verdict::decision::{Outcome, decide};
 pub use crate::verdict::effects::Untested;
@@ -37,6 +40,11 @@ pub use crate::workloads::test_program::completion::with_rulings;
 /// Whether the text of the plan's cluster file has credentials in a key `env`.
 pub fn has_secrets(plan: &crate::plan::Plan) -> bool {
     plan.cluster.as_ref().is_some_and(|file| crate::run::servers::has_secrets(file, &plan.nodes))
+}
+
+/// The failure that a regression test of this run looks for, if it has one.
+pub fn kept_failure(run: &crate::verdict::Conclusion) -> Option<crate::verdict::Failure> {
+    crate::regressions::kept_failure(run)
 }
 
 /// Whether the plan is from a version that did not yet follow a challenge's run with a search.

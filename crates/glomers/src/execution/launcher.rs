@@ -6,11 +6,13 @@
 //! - `process`: a server or a task, and its output;
 //! - `tasks`: runs tasks on request;
 //! - `cases`: reads the results of a test's cases;
+//! - `records`: hashes the data that a store prints;
 //! - `failure`: finds the message in the output of a failed test.
 
 mod cases;
 mod failure;
 mod process;
+mod records;
 mod tasks;
 
 use std::env;

@@ -6,7 +6,7 @@ use glomers_protocol::NodeId;
 use glomers_world::client_name;
 
 use super::Plan;
-use super::cluster_file::definition::{Definition, Faults, TestOptions};
+use super::cluster_file::definition::{Definition, Faults, STATE, TestOptions};
 use super::cluster_file::{ClusterFile, TEST};
 use super::revision::Behavior;
 
@@ -20,6 +20,8 @@ pub(crate) struct PlannedHost {
     /// The name of a server's role. Empty for other hosts.
     pub(crate) role: String,
     pub(crate) is_volatile: bool,
+/// Whether its role has the key `state`.
+pub(crate) has_state: bool,
 }
 
 /// A key `operator.NAME` of a cluster file, and the hosts of its role.
@@ -49,7 +51,7 @@ impl PlannedHost {
             kind: Kind::Node,
             faults: Faults::All,
             role: String::new(),
-            is_volatile: false,
+            is_volatile: false, has_state: false,
         }
     }
 
@@ -111,6 +113,7 @@ impl Plan {
                 .and_then(|it| Some(it.servers.first()?.name.clone()))
                 .unwrap_or_default(),
             is_volatile: role(index).is_some_and(|role| role.is_volatile),
+has_state: role(index).is_some_and(|role| role.tasks.contains_key(STATE)),
         });
         match self.host_kind() {
             HostKind::Program => self.nodes.iter().map(PlannedHost::node).collect(),

@@ -8,7 +8,8 @@ use glomers_protocol::NodeId;
 use glomers_world::internal::data_files::{DiscardedFile, RecoveredFile};
 use serde::{Deserialize, Serialize};
 
-use super::requests::Entry;
+use super::cluster::Snapshot;
+use super::requests::{Entry, Exchange};
 use super::test_host::TestRecord;
 use crate::plan::episodes::Outcome;
 
@@ -52,6 +53,11 @@ pub struct Account {
     /// In the run of a test program, the requests and syncs before the final operations.
     #[serde(skip)]
     pub(crate) requests: Vec<Entry>,
+    /// What became of those requests.
+    #[serde(skip)]
+    pub(crate) exchanges: Vec<Exchange>,
+    #[serde(skip)]
+    pub(crate) snapshots: Vec<Snapshot>,
     #[serde(skip)]
     pub(crate) test: TestRecord,
     /// What became of each episode that has begun.

@@ -10,6 +10,7 @@ mod hardware;
 mod host;
 mod machines;
 mod membership;
+mod snapshots;
 mod startup;
 
 use std::cell::RefCell;
@@ -31,6 +32,8 @@ pub(crate) use self::host::DiskFault;
 use self::host::{Host, Membership, State};
 pub use self::machines::LINK_FAULTS;
 use self::membership::Changes;
+pub(super) use self::snapshots::SnapshotReader;
+pub(crate) use self::snapshots::{Record, Snapshot};
 use self::startup::Startups;
 use super::account::{Logs, Restart};
 use super::servers::{Servers, require_own_directory};

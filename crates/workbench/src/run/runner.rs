@@ -3,32 +3,33 @@
 //!
 //! Real and virtual time differ only in the hosts of the nodes.
 
+mod account;
 mod failures;
 mod history;
 mod startup;
 
 use std::borrow::Cow;
+use std::cell::RefCell;
 use std::mem;
+use std::rc::Rc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use glomers_check::{Mode, Operation, OperationKind};
 use glomers_node::{Random, Time};
 use glomers_protocol::NodeId;
-use glomers_world::internal::stalls::Stalling;
 use glomers_world::internal::{end_long_tail, work};
 use glomers_world::{ClockKind, DeliveryOrder, ExitReport, World};
 
 use super::CheckedPlan;
-use super::account::Account;
 use super::cancel::Cancel;
 use super::clients::Clients;
-use super::cluster::{Cluster, Hosting};
+use super::cluster::{Cluster, Hosting, SnapshotReader};
 use super::ending::{Ended, Ending, RunError};
 use super::event::{Event, Observer};
 use super::lateness::Lateness;
 use super::nemeses::{self, Nemesis};
-use super::requests::RequestLog;
+use super::requests::{Decoder, RequestLog};
 use super::test_host::TestHost;
 use crate::plan::service::TestRule;
 use crate::plan::{Behavior, Plan};
@@ -51,6 +52,9 @@ pub struct Runner<'a> {
     nemesis: Nemesis,
     test: Option<TestHost>,
     requests: Option<RequestLog>,
+    snapshots: Option<SnapshotReader>,
+    /// Reads the traffic before the first operation.
+    startup_decoder: Rc<RefCell<Decoder>>,
     observer: &'a mut dyn Observer,
     /// The number of the signal that ends the run; zero until there is one.
     signal: &'a AtomicUsize,
@@ -71,7 +75,7 @@ pub struct Runner<'a> {
     next_index: u64,
     /// A buffer for encoding an operation.
     record: Vec<u8>,
-    /// See [`Account::hash_before_recovery`].
+    /// See [`Account`](super::account::Account).
     hash_before_recovery: u64,
     lateness: Lateness,
     exits: Vec<ExitReport>,
@@ -144,6 +148,8 @@ impl<'a> Runner<'a> {
             nemesis: Nemesis::default(),
             test: None,
             requests: None,
+            snapshots: None,
+            startup_decoder: Rc::default(),
             order: (world.options().clock == ClockKind::Virtual).then(|| plan.delivery_order()),
             plan,
             workload,
@@ -204,30 +210,8 @@ impl<'a> Runner<'a> {
         self.world.report_blocked_programs();
         self.report_assertions();
         self.observer.event(&Event::TearingDown);
-        self.observer.event(&Event::Ended(&Account {
-            ready: self.origin.since(Time::ZERO),
-            ended: self.world.now().since(Time::ZERO),
-            has_planned_faults: !self.plan.nemesis.is_empty()
-                || self.plan.faults().iter().any(|statement| statement.fault.is_some()),
-            faults: mem::take(&mut self.nemesis.injected),
-            omissions: mem::take(&mut self.nemesis.omissions),
-            episodes: mem::take(&mut self.nemesis.episodes),
-            stalls_threads: nemeses::stalling(&self.plan) == Stalling::Anywhere,
-            stall_restriction: self.cluster.stall_restriction(&self.world),
-            thread_switches: self.cluster.thread_switches(&self.world),
-            work: work(&self.world),
-            hash_before_recovery: self.hash_before_recovery,
-            restarts: mem::take(&mut self.cluster.restarts),
-            commands: self.cluster.command_tallies(&self.world),
-            file_uses: self.cluster.file_uses(&self.world),
-            logs: mem::take(&mut self.cluster.logs),
-            requests: self.requests.map(RequestLog::finish).unwrap_or_default(),
-            is_test_isolated: self
-                .test
-                .as_ref()
-                .is_some_and(|it| it.is_isolated(&self.plan, &self.world)),
-            test: self.test.map(TestHost::finish).unwrap_or_default(),
-        }));
+        let account = self.take_account();
+        self.observer.event(&Event::Ended(&account));
         Ok(Ended {
             ending,
             replies: self.cluster.replies().take(),
@@ -422,9 +406,11 @@ impl<'a> Runner<'a> {
         let stop = self.stop_at.filter(|at| *at > self.elapsed()).map(|at| self.in_world(at));
         let restart = self.cluster.next_restart();
         let of_test = self.test.as_ref().and_then(TestHost::due);
-        let until = [stop, restart, of_test].into_iter().flatten().fold(until, Time::min);
+        let snapshot = self.snapshots.as_ref().and_then(SnapshotReader::due);
+        let until = [stop, restart, of_test, snapshot].into_iter().flatten().fold(until, Time::min);
         let turn = self.world.turn(until)?;
         self.test.iter_mut().for_each(|test| test.act(&mut self.world));
+        self.snapshots.iter_mut().for_each(|reader| reader.act(&mut self.world, &self.cluster));
         if restart.is_some() {
             self.cluster.restart_due(&mut self.world)?;
         }

@@ -4,24 +4,32 @@
 //! as [`Judged`]. Nothing else makes that type, and nothing can change it.
 //!
 //! - `policy`: the choices of the search; `controls`: whether one of them is to blame;
-//! - `reasoning`: the experiments that a failure of a test program needs, and what they prove;
-//! - `changes`: the plan of each experiment; `experiments`: runs them, and checks their validity.
+//! - `rulings`: decides each failure of a test program, with the help of all that follows;
+//! - `effects`: what the fault did to the data; `baselines`: the test without faults;
+//! - `reasoning`: the experiments that a failure needs, and what they prove;
+//! - `changes`: the plan of each experiment; `experiments`: checks their validity; `runs`: runs them.
 //!
 //! `controls` and `reasoning` are pure functions of what the runs show.
 
+mod baselines;
 mod changes;
 mod controls;
+mod effects;
 mod experiments;
 mod policy;
 mod reasoning;
+mod rulings;
+mod runs;
 
 use std::ops::ControlFlow;
 
 use glomers_check::Validity;
 use glomers_world::HAS_SUPERVISOR;
 
+pub(crate) use self::baselines::Baselines;
 use self::controls::{Choice, Evidence, blame};
 pub(crate) use self::policy::{LONG_RECOVERY, Policy, without_faults};
+use self::runs::Runs;
 use crate::executor::{ExecuteError, Executor, Job};
 use crate::plan::cases::{CaseResult, CaseVerdict, Flaw, Reason, Ruling};
 use crate::plan::service::TestRule;
@@ -64,6 +72,16 @@ pub(crate) fn judge<T>(
     policy: Policy,
     execute: Execute<'_, T>,
 ) -> Result<Judged<T>, ExecuteError> {
+    judge_with(first, policy, None, execute)
+}
+
+/// The same, for a search whose seeds share their runs without faults.
+pub(crate) fn judge_with<T>(
+    first: Run<T>,
+    policy: Policy,
+    baselines: Option<&Baselines>,
+    execute: Execute<'_, T>,
+) -> Result<Judged<T>, ExecuteError> {
     let mut last_control = None;
     let run_control = |control| {
         let plan = CheckedPlan::new(policy.plan_of(control, &first.plan))?;
@@ -80,8 +98,9 @@ pub(crate) fn judge<T>(
     if run.needs_experiments() {
         let experiment = |plan| Ok(execute(plan)?.conclusion.facts.account);
         let Run { plan, conclusion, .. } = &mut run;
-        let rulings = experiments::rulings(plan, conclusion, policy.recovery(plan), &experiment)?;
-        conclusion.add_rulings(plan, rulings);
+        let (own, mut runs) = (Baselines::new(Plan::clone(plan)), Runs::new(&experiment));
+        let baselines = baselines.unwrap_or(&own);
+        rulings::add_rulings(plan, conclusion, policy.recovery(plan), baselines, &mut runs)?;
     }
     Ok(Judged { run, replacement })
 }
@@ -120,7 +139,7 @@ fn judge_clash<T>(
     }
     let reason = if is_allowed { Reason::Accepted } else { Reason::Overlap };
     let failures = run.conclusion.facts.account.test.failures();
-    let rulings = failures.map(|it| Ruling { failure: it.id, reason, flaw: None }).collect();
+    let rulings = failures.map(|it| Ruling::new(it.id, reason)).collect();
     run.conclusion.add_rulings(&run.plan, rulings);
     Ok(Judged { run, replacement: None })
 }
@@ -188,7 +207,8 @@ impl<T> Run<T> {
         HAS_SUPERVISOR
             && self.plan.test_rules.contains(&TestRule::Lenient)
             && facts.rulings.is_empty()
-            && facts.account.test.failures().any(CaseFailure::is_open)
+            && (facts.account.test.failures().any(CaseFailure::is_open)
+                || rulings::has_visible_effect(&self.plan, &facts.account))
     }
 
     /// A run with a longer wait excuses this one only if both are equal until that wait.

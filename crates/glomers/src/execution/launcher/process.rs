@@ -7,12 +7,15 @@ use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 
+use glomers_workbench::internal::STATE;
 use glomers_workbench::run::servers::{Announcement, ServerCommand, UNPRIVILEGED_ID};
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use super::cases::Reader;
+use super::records::Records;
+use crate::platform::clock::time_of_day;
 
 /// The capacity of each server's pipe. A server that fills its pipe has to wait for the launcher.
 const PIPE_BYTES: i32 = 1 << 20;
@@ -27,6 +30,8 @@ pub(super) struct Process {
     pub(super) lines: VecDeque<String>,
     /// For a test, the reader of its results.
     pub(super) cases: Option<Reader>,
+    /// For the task that prints a store's data, which must not reach the log.
+    records: Option<Records>,
     pub(super) child: Child,
     /// Its stdout and stderr, until it closes both.
     output: Option<PipeReader>,
@@ -55,6 +60,7 @@ impl Process {
         }
         let child = process.spawn()?;
         Ok(Self {
+            records: (command.name == STATE).then(Records::default),
             command,
             lines: VecDeque::new(),
             cases: None,
@@ -77,6 +83,12 @@ impl Process {
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
             Err(error) => return Err(error),
         }
+        if let Some(records) = &mut self.records {
+            records.add(&bytes);
+            // A closed pipe ends the command.
+            self.output.take_if(|_| records.has_too_many_bytes());
+            return Ok(());
+        }
         // Each write is a trapped call, so all lines share one.
         let mut text = Vec::with_capacity(bytes.len() + bytes.len() / 4);
         let mut rest = &bytes[..];
@@ -90,8 +102,11 @@ impl Process {
         Ok(())
     }
 
-    /// Copies its incomplete line to the node's log.
+    /// Copies its incomplete line to the node's log, or the hashes of its records.
     pub(super) fn end_line(&mut self) {
+        if let Some(records) = self.records.take() {
+            log(records.to_log(time_of_day()).as_bytes());
+        }
         let mut text = Vec::new();
         self.take_line(&mut text);
         log(&text);
@@ -100,6 +115,7 @@ impl Process {
     /// Moves the current line to `text`, with the server's name and a newline.
     fn take_line(&mut self, text: &mut Vec<u8>) {
         if !self.line.is_empty() {
+            self.command.secrets.mask(&mut self.line);
             let line = self.line.strip_suffix(b"\n").unwrap_or(&self.line);
             for part in [b"[", self.command.name.as_bytes(), b"] ", line, b"\n"] {
                 text.extend_from_slice(part);

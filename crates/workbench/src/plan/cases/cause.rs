@@ -18,7 +18,7 @@ pub(crate) struct Effect {
     /// The test's request to the application. A write of a worker or a library stands for itself.
     pub(crate) operation: String,
     pub(crate) extent: Extent,
-    /// Whether the test got the answer that it gets without faults.
+    /// Whether writes are missing although the test got the answer that it gets without faults.
     pub(crate) is_acknowledged: bool,
     /// In their order.
     pub(crate) writes: Vec<Write>,
@@ -51,6 +51,15 @@ pub(crate) enum WriteOutcome {
     Added,
 }
 
+impl Cause {
+    pub(crate) fn effect(&self) -> Option<&Effect> {
+        match self {
+            Self::Effect(effect) => Some(effect),
+            Self::Request(_) => None,
+        }
+    }
+}
+
 impl Effect {
     /// `POST /transfer is half done`.
     pub(crate) fn headline(&self) -> String {
@@ -69,6 +78,12 @@ impl Effect {
         use WriteOutcome::{Missing, Repeated};
         let wrong = self.writes.iter().filter(|write| matches!(write.outcome, Repeated | Missing));
         wrong.map(|write| write.name.as_str())
+    }
+}
+
+impl Write {
+    pub(crate) fn new(name: &str, outcome: WriteOutcome) -> Self {
+        Self { name: name.to_owned(), outcome }
     }
 }
 

@@ -2,30 +2,29 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{CaseResult, CaseVerdict};
+use super::{CaseResult, CaseVerdict, Cause};
 
 /// The evidence for a verdict. [`Reason::sentence`] describes each.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Reason {
-    Arrival,
-    Transient,
+    #[serde(alias = "transient")]
+Arrival,
     Lasting,
     Stuck,
     NeedsRestart,
     AfterRecovery,
     Race,
     MustPass,
-    Open,
-    AnswerDuringFault,
-    InVain,
-    Continued,
+    Effect,
+Open,
+#[serde(alias = "answer-during-fault", alias = "in-vain", alias = "continued")]
+Undecided,
     Hangs,
     MaybeLeftovers,
     TimeSensitive,
     Flaky,
     NoMessage,
-    Unconfirmed,
     Overlap,
     Accepted,
     FailedRequest,
@@ -49,15 +48,9 @@ impl Reason {
         match self {
             Self::Arrival => (
                 Wrong,
-                "The case passes if the request never arrives, but fails if it has taken effect. \
-                 Waiting for the recovery does not help.",
-            ),
-            Self::Transient => (
-                Wrong,
-                "The case passes if the request never arrives. If it has taken effect, a later \
-                 request gets this answer.",
-            ),
-            Self::Lasting => {
+                "The case passes if the request never arrives, but fails if it has taken effect.",
+),
+Self::Lasting => {
                 (Wrong, "The case gets this result even if it asks after the recovery.")
             }
             Self::Stuck => (Wrong, "Its requests keep failing, even long after the fault."),
@@ -70,22 +63,13 @@ impl Reason {
             Self::Open => {
                 (Review, "No failed request explains this. A sweep examines such failures.")
             }
-            Self::AnswerDuringFault => (
+            Self::Effect => (Review, "Without the fault, each of these writes happens once."),
+            Self::Undecided => (
                 Review,
-                "The case got an answer during the fault. Is that an honest error, or a wrong \
-                 answer?",
+                "No experiment decides whether that is an honest error, a wrong answer or lost \
+                 work.",
             ),
-            Self::InVain => (
-                Review,
-                "No request failed, and waiting for the recovery does not help. Is work lost, or \
-                 is that an honest error?",
-            ),
-            Self::Continued => (
-                Review,
-                "The case went on after a failed request, and failed later. Was an error \
-                 swallowed?",
-            ),
-            Self::Hangs => {
+Self::Hangs => {
                 (Review, "The test still waited long after the fault. Is a timeout missing?")
             }
             Self::MaybeLeftovers => (
@@ -104,7 +88,6 @@ impl Reason {
                 "The runner gave no message, so an honest error looks like a wrong answer. If it \
                  reruns failed cases, turn that off.",
             ),
-            Self::Unconfirmed => (Review, "No experiment can decide this."),
             Self::Overlap => (
                 Review,
                 "No fault is needed. Is that a race, or do the executions share their fixtures?",
@@ -114,22 +97,21 @@ impl Reason {
             Self::Late => (Interrupted, "The case passes if it waits for the recovery."),
             Self::Delayed => (Interrupted, "The case also fails like this if it is only delayed."),
             Self::Leftovers => {
-                (Interrupted, "The case also fails like this if only the test was interrupted.")
+                (Interrupted, "An earlier case or a fixture has left the wrong data.")
             }
             Self::Passed => (Survived, "The case passed."),
         }
     }
 }
 
-/// Why an experiment is no evidence.
+/// Why an experiment, or a reading of the data, decides nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Flaw {
     Diverged,
     Missed,
     Disturbed,
-    NoRestart,
-}
+    NoRestart, StateFailed, StateTooLarge, StateConstant, StateDisturbs, TooManyWrites, MaybeFixture }
 
 impl Flaw {
     pub(crate) fn sentence(self) -> &'static str {
@@ -143,6 +125,19 @@ impl Flaw {
                 "A restart would show whether a server is stuck, but one is `volatile`, or its \
                  `faults` allow no kill."
             }
+            Self::StateFailed => "This is only a suspicion, because the command `state` has failed.",
+            Self::StateTooLarge => {
+                "This is only a suspicion, because `state` prints over 50,000 lines or 16 MiB."
+            }
+            Self::StateConstant => {
+                "This is only a suspicion, because `state` prints the same whatever the test writes."
+            }
+            Self::StateDisturbs => "This is only a suspicion, because `state` has changed the run.",
+            Self::TooManyWrites => {
+                "This is only a suspicion, because there are too many writes to read the data \
+                 after each."
+            }
+            Self::MaybeFixture => "The case makes other writes afterward. Is this one a fixture's?",
             Self::Disturbed => {
                 "An experiment does not count, because it disturbed the case that it observed."
             }
@@ -152,11 +147,16 @@ impl Flaw {
 
 /// What the judge has decided about a failure. A run's facts have its rulings, and its plan has
 /// none, so they apply to no other run.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ruling {
     pub(crate) failure: FailureId,
     pub(crate) reason: Reason,
     pub(crate) flaw: Option<Flaw>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) cause: Option<Cause>,
+    /// The case, if the runner has reported no such failure, and only the data shows it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) unseen_in: Option<String>,
 }
 
 /// One failure of a run.
@@ -169,7 +169,18 @@ pub(crate) struct FailureId {
 }
 
 impl Ruling {
-    pub(crate) fn apply_to(self, result: &mut CaseResult) {
-        (result.reason, result.flaw) = (self.reason, self.flaw);
+    pub(crate) fn new(failure: FailureId, reason: Reason) -> Self {
+        Self { failure, reason, flaw: None, cause: None, unseen_in: None }
+    }
+
+    pub(crate) fn apply_to(&self, result: &mut CaseResult) {
+        (result.reason, result.flaw, result.cause) = (self.reason, self.flaw, self.cause.clone());
+    }
+
+    /// The failure that it adds to those of the runner, if it adds one.
+    pub(crate) fn unseen(&self) -> Option<CaseResult> {
+        let mut result = CaseResult::new(self.unseen_in.as_ref()?, self.reason);
+        self.apply_to(&mut result);
+        Some(result)
     }
 }

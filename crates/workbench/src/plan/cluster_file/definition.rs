@@ -3,13 +3,14 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use glomers_check::internal::CompactSort;
 use glomers_protocol::NodeId;
 use glomers_world::MachineModel;
 
-use super::accepted::Accepted;
+use super::accepted::{Accepted, Tracing};
 use super::template::Template;
 use crate::plan::cases::{CaseResult, CaseVerdict};
 use crate::plan::document::Mistake;
@@ -46,7 +47,7 @@ pub(crate) struct Role {
     /// The indices of its hosts. The range may extend beyond the last node.
     pub(crate) hosts: Range<usize>,
     pub(crate) servers: Vec<Server>,
-    /// The programs that its first host runs on request, by [`SETUP`], [`RUN`] or [`CHECK`].
+    /// The programs that run on request, by [`SETUP`], [`STATE`], [`RUN`] or [`CHECK`].
     pub(crate) tasks: BTreeMap<&'static str, Task>,
     /// The keys `operator.NAME`, in the order of the file.
     pub(crate) operator: Vec<(String, Command)>,
@@ -66,7 +67,14 @@ pub const CASE: &str = "case";
 /// The task that runs after the faults have healed.
 pub(crate) const CHECK: &str = "check";
 
-/// The task of an operator command. No server or other task has a dot in its name.
+/// The task that prints a store's data. No server has a dot in its name.
+pub const STATE: &str = "data.state";
+/// It takes virtual time only while it waits, for example for a lock.
+pub(crate) const STATE_TIMEOUT: Duration = Duration::from_secs(1);
+/// What the launcher logs for that task, if its output exceeds the limits.
+pub const STATE_TOO_LARGE: &str = "too large";
+
+/// The task of an operator command.
 pub(crate) fn operator_task(command: &str) -> String {
     format!("operator.{command}")
 }
@@ -97,6 +105,8 @@ pub(crate) struct TestOptions {
     /// The texts of `allow-failure`, which don't apply to the check.
     pub(crate) allowed: Vec<Accepted>,
     pub(crate) accepted: Vec<Accepted>,
+    /// That of the cluster file.
+    pub(crate) directory: PathBuf,
     /// The key `results`.
     pub(crate) results: Option<String>,
     /// Whether it has the task [`CASE`].
@@ -108,10 +118,20 @@ pub(crate) struct TestOptions {
 }
 
 impl TestOptions {
-    /// Whether the user has accepted a failure that would otherwise have this verdict.
+    /// Whether the user has accepted a judged failure that would otherwise have this verdict.
     pub(crate) fn accepts(&self, result: &CaseResult, verdict: CaseVerdict) -> bool {
+        self.covers(result, verdict, Tracing::Done)
+    }
+
+    /// The same for a failure whose cause may be unknown.
+    pub(crate) fn covers(
+        &self,
+        result: &CaseResult,
+        verdict: CaseVerdict,
+        tracing: Tracing,
+    ) -> bool {
         let allowed = self.allowed.iter().filter(|_| result.case != CaseResult::CHECK);
-        allowed.chain(&self.accepted).any(|entry| entry.covers(result, verdict))
+        allowed.chain(&self.accepted).any(|entry| entry.covers(result, verdict, tracing))
     }
 }
 

@@ -15,7 +15,7 @@ use glomers_protocol::NodeId;
 use glomers_world::MachineModel;
 use toml::de::{DeTable, DeValue};
 
-use super::definition::{Command, Definition, Environment, TASK_TIMEOUT, Templates};
+use super::definition::{Command, Definition, Environment, STATE, TASK_TIMEOUT, Templates};
 use super::template::{NamedRole, Scope, Template};
 use super::words::{ShellSyntax, Split, SyntaxKind};
 use crate::plan::date::{self, Date};
@@ -26,7 +26,7 @@ use crate::plan::span::Span;
 /// The latest version of the format.
 const VERSION: i64 = 4;
 /// The keys that a file without roles can't have.
-const NEED_ROLES: [&str; 10] = [
+const NEED_ROLES: [&str; 11] = [
     "host",
     "operator",
     "test",
@@ -34,6 +34,7 @@ const NEED_ROLES: [&str; 10] = [
     "needs",
     "restart",
     "setup",
+    "state",
     "faults",
     "hosts",
     "bootstrap",
@@ -74,6 +75,10 @@ impl Reader<'_> {
         let mut roles =
             if self.has_roles { self.roles(tables)? } else { vec![self.only_role(tables)?] };
         let driver = self.driver(document, &mut roles)?;
+        let state = roles.iter().find_map(|role| role.tasks.get(STATE));
+        if let Some(task) = state.filter(|_| !has("test")) {
+            return Err(self.error(task.run.span.clone(), "`state` needs a table [test]"));
+        }
         let machine = if version < 3 { MachineModel::Private } else { MachineModel::Container };
         let (is_isolated, volumes) = (version >= 4, document.get("volumes"));
         if let Some(volumes) = volumes.filter(|_| !is_isolated) {

@@ -1,69 +1,217 @@
-//! Records the requests, replies and syncs of a run.
+//! Records the requests of a run, what became of each, and which of them caused a sync.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::hash::BuildHasher;
 use std::rc::Rc;
+use std::time::Duration;
 
 use glomers_node::Time;
 use glomers_protocol::NodeId;
-use glomers_world::World;
+use glomers_world::internal::Payload;
+use glomers_world::{ConnectionEvent, Side, World};
+use rustc_hash::FxBuildHasher;
 
-use super::{Entry, MAX_ENTRIES, watch};
+use super::status::Status;
+use super::{Content, Decoder, Entry, FirstWords, MAX_ENTRIES, MIN_WAIT, complete_names, watch};
 use crate::plan::service::PointKind;
 
-/// The requests, replies and syncs of a run.
+/// A request that has waited for longer than this, as a blocking read does, has not caused a sync.
+const MAX_WORK: Duration = Duration::from_secs(1);
+
+/// A request on a connection, and what became of it. Times count from the first operation.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Exchange {
+    pub(crate) request: Entry,
+    /// Its fingerprint, including a body that has a write of its own.
+    pub(crate) digest: u64,
+    pub(crate) arrived_at: Option<Duration>,
+    /// When its receiver began the last sync before the reply. Such a request is a *commit*.
+    pub(crate) synced_at: Option<Duration>,
+    pub(crate) reply: Option<Reply>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Reply {
+    pub(crate) sent_at: Duration,
+    pub(crate) status: Status,
+    /// Whether it has arrived before the request's sender closed the connection.
+    pub(crate) is_received: bool,
+}
+
 pub(in crate::run) struct RequestLog {
-    entries: Rc<RefCell<Vec<Entry>>>,
+    state: Rc<RefCell<State>>,
     start: Time,
-    /// How many entries count.
-    length: usize,
     sync_counts: BTreeMap<NodeId, u64>,
 }
 
+#[derive(Default)]
+struct State {
+    entries: Vec<Entry>,
+    exchanges: Vec<Exchange>,
+    links: BTreeMap<u64, Link>,
+    /// The exchanges on which their receivers may be working, in the order of their arrival.
+    in_progress: Vec<usize>,
+    is_stopped: bool,
+}
+
+/// One connection.
+#[derive(Default)]
+struct Link {
+    /// The exchanges whose replies have not arrived, each with the offset of its first byte.
+    open: Vec<(usize, usize)>,
+    sent_bytes: usize,
+    arrived_bytes: usize,
+    is_closed_by_sender: bool,
+}
+
+impl Exchange {
+    /// The status of the reply, if the sender has received one.
+    pub(crate) fn status(&self) -> Option<Status> {
+        self.reply.filter(|reply| reply.is_received).map(|reply| reply.status)
+    }
+}
+
 impl RequestLog {
-    pub(in crate::run) fn start(world: &mut World) -> Self {
-        let entries = Rc::<RefCell<Vec<Entry>>>::default();
-        let log = Self {
-            entries: Rc::clone(&entries),
-            start: world.now(),
-            length: MAX_ENTRIES,
-            sync_counts: BTreeMap::new(),
-        };
-        watch(world, move |entry| {
-            if entries.borrow().len() < MAX_ENTRIES {
-                entries.borrow_mut().push(entry.clone());
-            }
+    pub(in crate::run) fn start(world: &mut World, decoder: &Decoder) -> Self {
+        let (state, start) = (Rc::<RefCell<State>>::default(), world.now());
+        let [of_entries, of_payloads, of_connections] = [&state; 3].map(Rc::clone);
+        watch(world, decoder, move |entry| of_entries.borrow_mut().add(entry));
+        // This follows the entry of the same payload.
+        world.watch_payloads(move |payload| {
+            of_payloads.borrow_mut().observe_write(payload.time.since(start), payload);
         });
-        log
+        world.watch_connections(move |now, connection, event| {
+            of_connections.borrow_mut().observe(now.since(start), connection.number, *event);
+        });
+        Self { state, start, sync_counts: BTreeMap::new() }
     }
 
-    /// Attributes a host's new syncs to the last request that was sent to it.
+    /// Adds the syncs that a host has begun since the last call.
     pub(in crate::run) fn observe_syncs(&mut self, now: Time, host: &NodeId, count: u64) {
         let before = self.sync_counts.insert(host.clone(), count).unwrap_or(count);
-        let mut entries = self.entries.borrow_mut();
-        for _ in (before..count).take(MAX_ENTRIES - entries.len()) {
-            let request = entries.iter().rfind(|it| it.dest == *host && !it.is_reply);
-            let (src, name) = request.map_or((host, ""), |it| (&it.src, &it.name));
-            let sync = Entry {
-                at: now.since(self.start),
-                kind: PointKind::Sync,
-                is_reply: false,
-                src: src.clone(),
-                dest: host.clone(),
-                connection: request.and_then(|it| it.connection),
-                name: name.to_owned(),
-                shape: String::new(),
-            };
-            entries.push(sync);
+        for _ in before..count {
+            self.state.borrow_mut().add_sync(now.since(self.start), host);
         }
     }
 
-    /// Ignores what follows.
+    /// Ignores later requests.
     pub(in crate::run) fn stop(&mut self) {
-        self.length = self.entries.borrow().len();
+        self.state.borrow_mut().is_stopped = true;
     }
 
-    pub(in crate::run) fn finish(self) -> Vec<Entry> {
-        self.entries.take().into_iter().take(self.length).collect()
+    pub(in crate::run) fn finish(self) -> (Vec<Entry>, Vec<Exchange>) {
+        let State { mut entries, mut exchanges, .. } = self.state.take();
+        complete_names(entries.iter_mut().chain(exchanges.iter_mut().map(|it| &mut it.request)));
+        (entries, exchanges)
+    }
+}
+
+impl State {
+    fn add(&mut self, entry: &Entry) {
+        if self.is_stopped {
+            return;
+        }
+        self.entries.push(entry.clone());
+        self.is_stopped = self.entries.len() == MAX_ENTRIES;
+        let is_request = entry.kind == PointKind::Request && !entry.is_reply;
+        let Some(number) = entry.connection.filter(|_| is_request) else { return };
+        let link = self.links.entry(number).or_default();
+        link.open.push((self.exchanges.len(), link.sent_bytes));
+        let (request, digest) = (entry.clone(), entry.content.fingerprint);
+        let exchange = Exchange { request, digest, arrived_at: None, synced_at: None, reply: None };
+        self.exchanges.push(exchange);
+    }
+
+    fn observe_write(&mut self, now: Duration, &Payload { connection, data, .. }: &Payload<'_>) {
+        let Some((number, from)) = connection else { return };
+        let Some(link) = self.links.get_mut(&number) else { return };
+        if from == Side::Initiator {
+            if let Some(&(index, _)) =
+                link.open.last().filter(|(_, start)| *start < link.sent_bytes)
+            {
+                let digest = &mut self.exchanges[index].digest;
+                *digest = FxBuildHasher.hash_one((*digest, data));
+            }
+            link.sent_bytes += data.len();
+            return;
+        }
+        // One write may answer a pipeline, but not the requests that arrived during its sync.
+        let mut read_at = now;
+        for &(index, _) in &link.open {
+            let Exchange { arrived_at, synced_at, reply, .. } = &mut self.exchanges[index];
+            if reply.is_none() && arrived_at.is_some_and(|at| at <= read_at) {
+                *reply = Some(Reply { sent_at: now, status: Status::of(data), is_received: false });
+                read_at = synced_at.unwrap_or(read_at);
+            }
+        }
+    }
+
+    fn observe(&mut self, now: Duration, number: u64, event: ConnectionEvent) {
+        let Self { exchanges, links, in_progress, .. } = self;
+        let Some(link) = links.get_mut(&number) else { return };
+        match event {
+            ConnectionEvent::Delivered { from: Side::Initiator, bytes } => {
+                link.arrived_bytes += bytes as usize;
+                for &(index, offset) in &link.open {
+                    if offset < link.arrived_bytes && exchanges[index].arrived_at.is_none() {
+                        exchanges[index].arrived_at = Some(now);
+                        in_progress.extend(
+                            (!exchanges[index].request.content.is_preparation).then_some(index),
+                        );
+                    }
+                }
+            }
+            ConnectionEvent::Delivered { .. } => link.open.retain(|&(index, _)| {
+                let reply = exchanges[index].reply.as_mut();
+                reply.map(|reply| reply.is_received = !link.is_closed_by_sender).is_none()
+            }),
+            ConnectionEvent::Closed { from: Side::Initiator } => link.is_closed_by_sender = true,
+            ConnectionEvent::Closed { .. } => {
+                in_progress.retain(|&index| {
+                    let Exchange { request, reply, .. } = &exchanges[index];
+                    reply.is_none() && request.connection != Some(number)
+                });
+            }
+            _ => {}
+        }
+    }
+
+    fn add_sync(&mut self, now: Duration, host: &NodeId) {
+        if self.is_stopped {
+            return;
+        }
+        let causes = self.causes_of_sync(now, host);
+        causes.iter().for_each(|&index| self.exchanges[index].synced_at = Some(now));
+        // A host may also sync after its reply.
+        let last = || self.entries.iter().rfind(|entry| entry.dest == *host && !entry.is_reply);
+        let request = causes.first().map(|&index| &self.exchanges[index].request).or_else(last);
+        let (src, name) = request.map_or((host, ""), |request| (&request.src, &request.name));
+        let sync = Entry {
+            at: now,
+            kind: PointKind::Sync,
+            is_reply: false,
+            src: src.clone(),
+            dest: host.clone(),
+            connection: request.and_then(|request| request.connection),
+            name: name.to_owned(),
+            content: Content::default(),
+            first_words: FirstWords::default(),
+        };
+        self.add(&sync);
+    }
+
+    /// The unanswered requests that have just arrived. Otherwise those that have waited for an
+    /// earlier sync, and now share this one, or else the last one.
+    fn causes_of_sync(&mut self, now: Duration, host: &NodeId) -> Vec<usize> {
+        let Self { exchanges, in_progress, .. } = self;
+        let age = |index: usize| now.saturating_sub(exchanges[index].arrived_at.unwrap_or(now));
+        in_progress.retain(|&index| exchanges[index].reply.is_none() && age(index) <= MAX_WORK);
+        let mut own = in_progress.clone();
+        own.retain(|&index| exchanges[index].request.dest == *host);
+        let Some(least) = own.last().map(|&index| age(index)) else { return own };
+        let max_age = if least.is_zero() { least } else { least.max(MIN_WAIT) };
+        own.retain(|&index| age(index) <= max_age);
+        own
     }
 }

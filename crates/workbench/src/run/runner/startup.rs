@@ -29,6 +29,11 @@ impl Runner<'_> {
         let surroundings = surroundings(&mut self.world);
         surroundings.is_refined = self.plan.has(Behavior::REFINED_PROGRAMS);
         surroundings.neighbors = Some(Neighbors::default());
+        for rule in &self.plan.test_rules {
+            if let TestRule::Reseeded(number) = rule {
+                surroundings.seed_offset = u64::from(*number);
+            }
+        }
         self.world.set_stalling(stalling(&self.plan));
         if let Some(date) = self.plan.date {
             self.world.set_date(date.unix_time());

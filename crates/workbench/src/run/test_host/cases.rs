@@ -151,6 +151,7 @@ impl EndedExecution<'_> {
             name: report.name.clone(),
             occurrence: 0,
             execution: self.execution,
+            completion: self.completion.index,
             period: period.start.since(origin)..period.end.since(origin),
             is_shared,
             traffic: self.traffic.of_case(&report.name, period.clone(), !messages.is_empty()),

@@ -13,6 +13,7 @@ use glomers_protocol::NodeId;
 use glomers_world::internal::{Payload, Secrets};
 use glomers_world::{Connection, ConnectionEvent, DatagramEvent, ResetCause, Side, World};
 
+use crate::run::requests::status::{is_refusal, without_progress};
 use crate::run::requests::{MIN_WAIT, is_encrypted, name};
 use crate::similarity::pattern;
 use crate::workloads::test_program::completion::Requests;
@@ -263,28 +264,5 @@ impl Contact {
             // TLS answers the end of a connection with a record of its own.
             self.failures.push(link.failure(time));
         }
-    }
-}
-
-/// A reply without the messages in which PostgreSQL reports the steps that have succeeded.
-fn without_progress(mut reply: &[u8]) -> &[u8] {
-    while let [b'1' | b'2' | b'n' | b't' | b'C' | b'D' | b'N' | b'R' | b'T', 0, 0, high, low, ..] =
-        *reply
-    {
-        reply = reply.get(1 + usize::from(u16::from_be_bytes([high, low]))..).unwrap_or_default();
-    }
-    reply
-}
-
-/// Whether a reply begins as an error does in HTTP (5xx, 408 or 429), Redis, PostgreSQL or MySQL.
-fn is_refusal(reply: &[u8]) -> bool {
-    match reply.strip_prefix(b"HTTP/1.").and_then(|rest| rest.get(2..5)) {
-        Some(status) => matches!(status, [b'5', ..] | b"408" | b"429"),
-        None => matches!(
-            reply,
-            [b'-', b'A'..=b'Z', ..]
-                | [b'E', 0, 0, _, _, b'S', ..]
-                | [_, _, 0, _, 0xff, _, _, b'#', ..]
-        ),
     }
 }

@@ -14,6 +14,8 @@ use crate::plan::cases::{CaseResult, FailureId, Reason, Ruling};
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct TestRecord {
     pub(crate) cases: Vec<CaseRun>,
+    /// The effects on the data that the judge has found, and no assertion has.
+    pub(crate) unseen: Vec<CaseResult>,
     pub(crate) history: Vec<Operation>,
     /// When the test wrote to a socket.
     pub(crate) writes: Vec<Duration>,
@@ -31,6 +33,8 @@ pub(crate) struct CaseRun {
     /// How many earlier attempts and cases of its execution have the same name.
     pub(crate) occurrence: usize,
     pub(crate) execution: Execution,
+    /// The index of that execution's completion in the history.
+    pub(crate) completion: u64,
     /// From its earliest possible start to its latest possible end.
     pub(crate) period: Range<Duration>,
     /// Whether other cases may have run for much of that period, so that its traffic may be theirs.
@@ -83,6 +87,7 @@ impl TestRecord {
     }
 
     pub(crate) fn apply(&mut self, rulings: &[Ruling]) {
+        self.unseen.extend(rulings.iter().filter_map(Ruling::unseen));
         for failure in self.cases.iter_mut().flat_map(|case| &mut case.failures) {
             if let Some(ruling) = rulings.iter().find(|ruling| ruling.failure == failure.id) {
                 ruling.apply_to(&mut failure.result);

@@ -18,6 +18,8 @@ use crate::plan::service::TestRule;
 pub(super) struct Restraint {
     /// When the test stands still.
     hold: Option<Range<Time>>,
+    /// Whether its clocks keep running meanwhile.
+    has_running_clocks: bool,
     /// The next end of that period.
     hold_due: Option<Time>,
     /// When the test is to be cut off.
@@ -44,6 +46,7 @@ impl Restraint {
                 TestRule::LosesWrite(index) => {
                     restraint.lost = index as usize..(index as usize).saturating_add(1);
                 }
+                TestRule::ClocksRun => restraint.has_running_clocks = true,
                 TestRule::StaysCutOff => restraint.lost.end = usize::MAX,
                 TestRule::CutOff(at) => restraint.cut_due = Some(origin + at),
                 _ => {}
@@ -75,7 +78,7 @@ impl Restraint {
             world.pause(host);
             self.hold_due = Some(hold.end);
         } else {
-            thaw(world, host, hold.end.since(hold.start));
+            thaw(world, host, self.lost_time(hold));
         }
     }
 
@@ -102,8 +105,13 @@ impl Restraint {
     pub(super) fn before(&self, now: Time, offset: Duration) -> Time {
         let hold =
             self.hold.as_ref().filter(|it| it.end <= now && now + CLOCK_ERROR < it.end + offset);
-        let offset = offset + hold.map_or(Duration::ZERO, |it| it.end.since(it.start));
+        let offset = offset + hold.map_or(Duration::ZERO, |hold| self.lost_time(hold));
         Time::ZERO + now.since(Time::ZERO).saturating_sub(offset)
+    }
+
+    /// How far the hold sets the test's clocks back.
+    fn lost_time(&self, hold: &Range<Time>) -> Duration {
+        if self.has_running_clocks { Duration::ZERO } else { hold.end.since(hold.start) }
     }
 
     pub(super) fn released_at(&self) -> Time {

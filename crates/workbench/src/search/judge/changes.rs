@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use glomers_world::Side;
 
+use super::runs::Change;
 use crate::plan::Plan;
 use crate::plan::service::{PointKind, TestRule};
 use crate::run::account::Account;
 use crate::run::nemeses::script::{self, Start, Statement};
 use crate::run::nemeses::{ConnectionFault, Fault, KILL, REACTION_TIME};
-use crate::run::requests::{Entry, MIN_WAIT};
+use crate::run::requests::{Entry, Exchange, MIN_WAIT};
 use crate::run::test_host::{CaseFailure, CaseRun};
 use crate::search::trial::DOWNTIME;
 use crate::workloads::test_program::execution;
@@ -28,13 +29,6 @@ pub(super) struct FailedRun<'a> {
     pub(super) failure: CaseFailure,
     /// The faults that began before the failure.
     pub(super) faults: Vec<Statement>,
-}
-
-/// The plan of an experiment.
-pub(super) struct Change {
-    pub(super) plan: Plan,
-    /// Until this time, its run must equal the failed one.
-    pub(super) at: Duration,
 }
 
 impl FailedRun<'_> {
@@ -75,8 +69,15 @@ impl FailedRun<'_> {
         Some(self.change(self.faults.first()?.period().start, &[], [hold]))
     }
 
-    /// The same faults, but the request that was in flight at the last one is held, and then lost.
-    pub(super) fn never_arrived(&self) -> Option<Change> {
+    /// There are no faults, but the test loses as much time as they have cost it.
+    pub(super) fn only_delayed(&self) -> Option<Change> {
+        let mut change = self.only_held(MIN_WAIT)?;
+        change.plan.test_rules.insert(TestRule::ClocksRun);
+        Some(change)
+    }
+
+    /// The index of the exchange that was in flight at the last fault.
+    pub(super) fn in_flight(&self) -> Option<usize> {
         let last = self.faults.last()?;
         let period = last.period();
         let is_hit = |entry: &&Entry| match &last.fault {
@@ -90,10 +91,41 @@ impl FailedRun<'_> {
             _ => false,
         };
         let requests = self.account.requests.iter().filter(|it| it.kind == PointKind::Request);
-        let mut earlier = requests.filter(|entry| entry.at < period.start);
-        let in_flight = earlier.clone().rfind(is_hit).filter(|it| period.start < it.at + MIN_WAIT);
-        let number = in_flight?.connection;
-        let sent = earlier.rfind(|it| it.connection == number && !it.is_reply)?.at + REACTION_TIME;
+        let entry = requests.filter(|entry| entry.at < period.start).rfind(is_hit)?;
+        let is_own = |Exchange { request, .. }: &Exchange| {
+            request.connection == entry.connection && request.at <= entry.at
+        };
+        self.account
+            .exchanges
+            .iter()
+            .rposition(is_own)
+            .filter(|_| period.start < entry.at + MIN_WAIT)
+    }
+
+    /// Whether that request has caused a commit, and so has a later copy of it.
+    pub(super) fn is_repeated(&self) -> bool {
+        let (Some(first), all) = (self.in_flight(), &self.account.exchanges) else { return false };
+        let commits = |index: usize| {
+            let Exchange { request, synced_at, reply, .. } = &all[index];
+            let end = reply.map_or(request.at, |reply| reply.sent_at);
+            let mut during = all[index..].iter().take_while(|other| other.request.at < end);
+            synced_at.is_some()
+                || during
+                    .any(|other| other.request.src == request.dest && other.synced_at.is_some())
+        };
+        let is_next =
+            |&index: &usize| all[index].request.src == all[first].request.src && commits(index);
+        commits(first)
+            && (first + 1..all.len())
+                .find(is_next)
+                .is_some_and(|next| all[next].digest == all[first].digest)
+    }
+
+    /// The same faults, but that request is held, and then lost.
+    pub(super) fn never_arrived(&self) -> Option<Change> {
+        let Entry { at, connection: number, .. } =
+            self.account.exchanges[self.in_flight()?].request;
+        let (sent, period) = (at + REACTION_TIME, self.faults.last()?.period());
         let fault = |held| Fault::Connection(ConnectionFault { held, number });
         let lasts = period.end.saturating_sub(sent) + REACTION_TIME;
         let mut faults = self.faults.clone();

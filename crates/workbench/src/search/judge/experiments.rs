@@ -3,119 +3,85 @@
 //! An experiment is evidence only if it equals the failed run up to its change, the change takes
 //! effect, and it does not disturb the case that it observes. Otherwise it has a [`Flaw`].
 
-use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
-use super::changes::{Change, FailedRun};
-use super::reasoning::{Cause, ControlRuns, Experiment, Reaction, Situation, decide};
+use super::baselines::Baselines;
+use super::changes::FailedRun;
+use super::effects::{Anomaly, FaultedRun, anomaly, is_fixture};
+use super::reasoning::{ControlRuns, Disturbance, Experiment, Reaction, Situation, decide};
+use super::runs::{Abort, Change, Runs};
 use crate::executor::ExecuteError;
-use crate::plan::Plan;
-use crate::plan::cases::{CaseResult, CaseVerdict, Flaw, Reason, Ruling};
+use crate::plan::cases::{CaseResult, CaseVerdict, Cause, Extent, Flaw, Reason, Ruling};
 use crate::plan::service::TestRule;
-use crate::run::CheckedPlan;
 use crate::run::account::Account;
 use crate::run::nemeses::{Fault, KILL};
-use crate::run::replay::Replay;
-use crate::run::requests::MIN_WAIT;
 use crate::run::test_host::{CaseFailure, CaseRun, TEARDOWN};
 use crate::similarity::{pattern, signature};
-use crate::verdict::Conclusion;
 use crate::workloads::test_program::completion::Requests;
 
 /// A failure at an unknown time is compared with this many streaks of failed requests.
 const MAX_STREAKS: usize = 8;
 
-type Execute<'a> = &'a dyn Fn(CheckedPlan) -> Result<Account, ExecuteError>;
-
-/// The rulings on a run's open failures, up to the first that is wrong. A held test gives the
-/// service `recovery` after the faults.
-pub(super) fn rulings(
-    plan: &CheckedPlan,
-    run: &Conclusion,
-    recovery: Duration,
-    execute: Execute<'_>,
-) -> Result<Vec<Ruling>, ExecuteError> {
-    let (account, options) = (Rc::new(run.facts.account.clone()), plan.test_options());
-    let replay = Replay::of_recorded_run(plan, &account.test.history, &run.faults)?;
-    let cases = account.test.cases.iter();
-    let all = cases.flat_map(|case| case.failures.iter().map(move |failure| (case, failure)));
-    let mut open = Vec::from_iter(all.filter(|(_, failure)| failure.is_open()));
-    // The last try after the recovery says more than the earlier ones.
-    open.sort_by_key(|(_, failure)| failure.is_retried);
-
-    let (mut known, mut honest) = (Vec::new(), BTreeSet::new());
-    let mut decided: Vec<(&CaseFailure, Ruling)> = Vec::new();
-    for (case, failure) in open {
-        let mut ruling = Ruling { failure: failure.id, reason: Reason::FailedRequest, flaw: None };
-        if let Some((_, earlier)) = decided.iter().find(|(it, _)| is_recurrence(it, failure)) {
-            ruling = Ruling { failure: failure.id, ..*earlier };
-        } else if failure.result.is_final || !failure.is_known_as_honest(&honest) {
-            let mut faults = replay.checked().faults().to_vec();
-            faults.retain(|fault| fault.period().start <= failure.at);
-            let (account, case, failure) = (Rc::clone(&account), case.clone(), failure.clone());
-            let failed = FailedRun { replay: replay.plan(), account, case, failure, faults };
-            let experiments =
-                Experiments { failed, recovery, execute, known: &mut known, flaw: None };
-            (ruling.reason, ruling.flaw) = experiments.conclude()?;
-        }
-        honest.extend((ruling.reason == Reason::FailedRequest).then(|| failure.honesty()));
-        if options.accepts(&failure.result, ruling.reason.verdict()) {
-            (ruling.reason, ruling.flaw) = (Reason::Accepted, None);
-        }
-        decided.push((failure, ruling));
-        if ruling.reason.verdict() == CaseVerdict::Wrong {
-            break;
-        }
-    }
-    Ok(decided.into_iter().map(|(_, ruling)| ruling).collect())
-}
-
 /// Whether a case has the same failure again, after the same kind of traffic.
-fn is_recurrence(earlier: &CaseFailure, later: &CaseFailure) -> bool {
+pub(super) fn is_recurrence(earlier: &CaseFailure, later: &CaseFailure) -> bool {
     earlier.result.is_like(&later.result)
         && earlier.traffic.requests == later.traffic.requests
         && likeness(earlier, later) == Reaction::Same
 }
 
 /// The experiments on one failure.
-struct Experiments<'a> {
+pub(super) struct Experiments<'a, 'r> {
     failed: FailedRun<'a>,
+    effect: KnownEffect,
     recovery: Duration,
-    execute: Execute<'a>,
-    /// The experiments so far, which the failures of a run often share.
-    known: &'a mut Vec<(Plan, Rc<Account>)>,
+    baselines: &'a Baselines,
+    runs: &'a mut Runs<'r>,
     /// That of the last invalid experiment.
     flaw: Option<Flaw>,
 }
 
-/// Why the experiments on a failure end early.
-enum Abort {
-    /// The run does not repeat, so no experiment on it is evidence.
-    Diverged,
-    Failed(ExecuteError),
+/// What the fault behind a failure did to the data.
+#[derive(Clone)]
+pub(super) enum KnownEffect {
+    /// It has not been examined yet.
+    Unknown,
+    Harmless,
+    Anomaly(Rc<Anomaly>),
 }
 
-impl ControlRuns for Experiments<'_> {
+impl KnownEffect {
+    pub(super) fn of(anomaly: Option<Anomaly>) -> Self {
+        anomaly.map(Rc::new).map_or(Self::Harmless, Self::Anomaly)
+    }
+}
+
+impl ControlRuns for Experiments<'_, '_> {
     type Error = Abort;
 
     fn situation(&self) -> Situation {
-        let FailedRun { replay, case, failure, faults, .. } = &self.failed;
+        let FailedRun { replay, account, case, failure, faults } = &self.failed;
+        let in_flight = self.failed.in_flight().map(|index| &account.exchanges[index].request);
         let mut others = case.failures.iter().filter(|other| other.id != failure.id);
         let has_given_up = others.any(CaseFailure::may_be_honest);
         Situation {
-            cause: match &faults[..] {
-                [] => Cause::Overlap,
+            disturbance: match &faults[..] {
+                [] => Disturbance::Overlap,
                 all if all.iter().all(|it| matches!(it.fault, Some(Fault::Stall { .. }))) => {
-                    Cause::Stall
+                    Disturbance::Stall
                 }
-                _ => Cause::Fault,
+                _ => Disturbance::Fault,
             },
             is_final: case.execution.is_final,
             is_check: case.name == CaseResult::CHECK,
             is_concurrent: replay.concurrency > 1,
             follows_trouble: self.trouble().is_some(),
             retries: !replay.test_rules.contains(&TestRule::Fragile) && !has_given_up,
+            is_repeated: self.failed.is_repeated(),
+            is_fixture: in_flight.is_some_and(|request| {
+                !replay.nodes.contains(&request.src)
+                    && is_fixture(&account.exchanges, &request.dest)
+            }),
             has_failed_request: failure.traffic.requests != Requests::Answered,
             may_be_honest: failure.may_be_honest(),
             lacks_message: failure.text.is_empty(),
@@ -151,7 +117,7 @@ impl ControlRuns for Experiments<'_> {
             Experiment::WithoutFaults => Some(failed.with_faults(0)),
             Experiment::HeldAndCutOff => failed.held(self.recovery, true),
             Experiment::OnlyHeld => failed.only_held(self.recovery),
-            Experiment::OnlyDelayed => failed.only_held(MIN_WAIT),
+            Experiment::OnlyDelayed => failed.only_delayed(),
             Experiment::Held => return self.held(),
             Experiment::NeverArrived => return self.never_arrived(),
             Experiment::CutOff => return self.cut_off(),
@@ -162,16 +128,75 @@ impl ControlRuns for Experiments<'_> {
         };
         change.map_or(Ok(Reaction::Impossible), |change| self.observe(change))
     }
+
+    fn effect(&mut self) -> Result<Option<Extent>, Abort> {
+        let Some(anomaly) = self.anomaly()? else { return Ok(None) };
+        let Anomaly { effect, flaw, .. } = &*anomaly;
+        let is_proof = flaw.is_none() && (effect.extent == Extent::Twice || effect.is_acknowledged);
+        Ok(is_proof.then_some(effect.extent))
+    }
 }
 
-impl Experiments<'_> {
-    fn conclude(mut self) -> Result<(Reason, Option<Flaw>), ExecuteError> {
-        match decide(&mut self) {
-            Ok(reason) if reason.verdict() == CaseVerdict::Review => Ok((reason, self.flaw)),
-            Ok(reason) => Ok((reason, None)),
-            Err(Abort::Diverged) => Ok((Reason::Unconfirmed, Some(Flaw::Diverged))),
+impl<'a, 'r> Experiments<'a, 'r> {
+    pub(super) fn new(
+        failed: FailedRun<'a>,
+        effect: KnownEffect,
+        recovery: Duration,
+        baselines: &'a Baselines,
+        runs: &'a mut Runs<'r>,
+    ) -> Self {
+        Self { failed, effect, recovery, baselines, runs, flaw: None }
+    }
+
+    pub(super) fn conclude(mut self) -> Result<Ruling, ExecuteError> {
+        let undecided = Ruling::new(self.failed.failure.id, Reason::Undecided);
+        match decide(&mut self).and_then(|reason| self.with_cause(reason)) {
+            Ok(ruling) => Ok(ruling),
+            Err(Abort::Diverged) => Ok(Ruling { flaw: Some(Flaw::Diverged), ..undecided }),
             Err(Abort::Failed(error)) => Err(error),
         }
+    }
+
+    /// A failure that may be a symptom of an anomaly belongs to that anomaly's row.
+    fn with_cause(&mut self, reason: Reason) -> Result<Ruling, Abort> {
+        use Reason::{Arrival, Lasting, MaybeLeftovers, NoMessage, TimeSensitive, Undecided};
+        let is_wrong = reason.verdict() == CaseVerdict::Wrong;
+        let mut ruling = Ruling::new(self.failed.failure.id, reason);
+        ruling.flaw = self.flaw.filter(|_| reason.verdict() == CaseVerdict::Review);
+        let may_be_symptom = matches!(
+            reason,
+            Arrival | Lasting | Undecided | MaybeLeftovers | TimeSensitive | NoMessage
+        );
+        if may_be_symptom
+            && ruling.flaw != Some(Flaw::NoRestart)
+            && let Some(anomaly) = self.anomaly()?
+        {
+            if !is_wrong || anomaly.flaw == Some(Flaw::MaybeFixture) {
+                (ruling.reason, ruling.flaw) = (Reason::Effect, anomaly.flaw);
+            }
+            ruling.cause = Some(Cause::Effect(anomaly.effect.clone()));
+        } else if let Some(index) = self.failed.in_flight().filter(|_| reason == Arrival) {
+            let baseline = self.baselines.of(self.failed.replay, self.runs)?;
+            let mut names = baseline.parts.names(&self.failed.account.exchanges[..=index]);
+            ruling.cause = names.pop().map(Cause::Request);
+        }
+        Ok(ruling)
+    }
+
+    /// The anomaly that precedes the failure. Of several random faults, the last one is examined.
+    fn anomaly(&mut self) -> Result<Option<Rc<Anomaly>>, Abort> {
+        let FailedRun { account, case, faults, .. } = &self.failed;
+        if matches!(self.effect, KnownEffect::Unknown)
+            && !faults.is_empty()
+            && !case.execution.is_final
+        {
+            let plan = &self.failed.with_faults(faults.len()).plan;
+            let (earlier, faults) = faults.split_at(faults.len() - 1);
+            let run = FaultedRun { plan, account, earlier, faults, recovery: self.recovery };
+            self.effect = KnownEffect::of(anomaly(&run, self.baselines, self.runs)?);
+        }
+        let KnownEffect::Anomaly(anomaly) = &self.effect else { return Ok(None) };
+        Ok(Some(Rc::clone(anomaly)))
     }
 
     fn cut_off(&mut self) -> Result<Reaction, Abort> {
@@ -247,7 +272,16 @@ impl Experiments<'_> {
         if !account.hits().any(|fault| fault.start == account.ready + held_at) {
             return Ok(self.reject(Flaw::Missed));
         }
-        Ok(self.compare(self.counterpart(&account)))
+        // A case that checks the data after an error still reports that error.
+        let case = self.counterpart(&account);
+        let is_honest = |failure: &CaseFailure| failure.result.reason == Reason::FailedRequest;
+        let reaction = self.compare(case);
+        let has_only_error = reaction == Reaction::Gone
+            || reaction == Reaction::Different
+                && case.is_some_and(|case| case.failures.iter().all(is_honest));
+        let is_proven =
+            has_only_error && self.anomaly()?.is_some_and(|anomaly| anomaly.flaw.is_none());
+        Ok(if is_proven { Reaction::Passes } else { reaction })
     }
 
     fn only_interrupted(&mut self, has_arrived: bool) -> Result<Reaction, Abort> {
@@ -310,23 +344,8 @@ impl Experiments<'_> {
         Ok(self.compare(self.counterpart(&account)))
     }
 
-    /// Every experiment runs here, so none that differs before its change is evidence.
-    fn run(&mut self, Change { plan, at }: Change) -> Result<Rc<Account>, Abort> {
-        let account = match self.known.iter().find(|(known, _)| *known == plan) {
-            Some((_, account)) => Rc::clone(account),
-            None => {
-                let checked = CheckedPlan::new(plan.clone()).map_err(ExecuteError::from);
-                let account = Rc::new(checked.and_then(self.execute).map_err(Abort::Failed)?);
-                self.known.push((plan, Rc::clone(&account)));
-                account
-            }
-        };
-        // Without its later faults, a run may end sooner, or begin its recovery sooner.
-        let cases = account.test.cases.iter().filter(|case| !case.execution.is_final);
-        let at = cases.map(|case| case.period.end).max().map_or(at, |end| end.min(at));
-        let is_repeated =
-            account.test.digest.before(at) == self.failed.account.test.digest.before(at);
-        if is_repeated { Ok(account) } else { Err(Abort::Diverged) }
+    fn run(&mut self, change: Change) -> Result<Rc<Account>, Abort> {
+        self.runs.vary(&self.failed.account, change)
     }
 
     fn reject(&mut self, flaw: Flaw) -> Reaction {
@@ -335,7 +354,7 @@ impl Experiments<'_> {
     }
 
     /// The failed case in a replay of its run.
-    fn counterpart<'a>(&self, account: &'a Account) -> Option<&'a CaseRun> {
+    fn counterpart<'c>(&self, account: &'c Account) -> Option<&'c CaseRun> {
         let (own, mut cases) = (&self.failed.case, account.test.cases.iter());
         let is_check = |case: &CaseRun| case.name == CaseResult::CHECK;
         let execution = match own.execution.is_final {

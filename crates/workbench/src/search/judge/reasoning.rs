@@ -8,7 +8,7 @@ use self::Experiment::{
     WithoutFaults,
 };
 use self::Reaction::{Different, Gone, Invalid, Passes, Same, Similar};
-use crate::plan::cases::{CaseVerdict, Reason};
+use crate::plan::cases::{CaseVerdict, Extent, Reason};
 
 /// The failed run with one change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,7 +23,7 @@ pub(super) enum Experiment {
     HeldAndCutOff,
     /// It stands still for as long, but there are no faults.
     OnlyHeld,
-    /// It stands still only for as long as the faults had lasted.
+    /// It stands still only for as long as the faults had lasted, and its clocks keep running.
     OnlyDelayed,
     /// The request that was in flight at the fault never arrives.
     NeverArrived,
@@ -54,7 +54,7 @@ pub(super) enum Reaction {
 
 /// What has disturbed the case. Stalls and overlaps count only without other faults.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) enum Cause {
+pub(super) enum Disturbance {
     #[default]
     Fault,
     Stall,
@@ -65,7 +65,7 @@ pub(super) enum Cause {
 /// [`CaseFailure`](crate::run::test_host::CaseFailure) and its traffic.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Situation {
-    pub(super) cause: Cause,
+    pub(super) disturbance: Disturbance,
     pub(super) is_final: bool,
     pub(super) is_check: bool,
     pub(super) is_concurrent: bool,
@@ -74,6 +74,10 @@ pub(super) struct Situation {
     /// Whether the test passes although one request of each kind is lost, and the case has not
     /// reported such an error before.
     pub(super) retries: bool,
+    /// Whether the request in flight at the fault was committed, and then committed again.
+    pub(super) is_repeated: bool,
+    /// Whether that request went from the test straight to the application's store.
+    pub(super) is_fixture: bool,
     pub(super) has_failed_request: bool,
     pub(super) may_be_honest: bool,
     pub(super) lacks_message: bool,
@@ -95,25 +99,30 @@ pub(super) trait ControlRuns {
     fn drop_later_faults(&mut self) -> Result<(), Self::Error>;
 
     fn reaction(&mut self, experiment: Experiment) -> Result<Reaction, Self::Error>;
+
+    /// What the data proves about the case: a repeated write, or an acknowledged one that is missing.
+    fn effect(&mut self) -> Result<Option<Extent>, Self::Error>;
 }
 
 pub(super) fn decide<R: ControlRuns>(runs: &mut R) -> Result<Reason, R::Error> {
     let case = runs.situation();
-    let reason = match case.cause {
-        Cause::Overlap if case.has_failed_request => return Ok(Reason::Unconfirmed),
-        Cause::Overlap => return Ok(Reason::Race),
+    let reason = match case.disturbance {
+        Disturbance::Overlap if case.has_failed_request => return Ok(Reason::Undecided),
+        Disturbance::Overlap => return Ok(Reason::Race),
         _ if case.is_final => after_recovery(case, runs)?,
         _ => under_faults(case, runs)?,
     };
     let is_wrong = reason.verdict() == CaseVerdict::Wrong;
     Ok(if !is_wrong && reason != Reason::Delayed {
         reason
+    } else if reason == Reason::Arrival && runs.situation().is_fixture {
+        Reason::Leftovers
     } else if is_wrong && case.follows_trouble && !case.is_final {
         Reason::MaybeLeftovers
     } else {
         match runs.reaction(WithoutFaults)? {
             Passes => reason,
-            Invalid => Reason::Unconfirmed,
+            Invalid => Reason::Undecided,
             _ if case.is_concurrent => Reason::Race,
             _ => Reason::Flaky,
         }
@@ -158,32 +167,35 @@ fn under_faults<R: ControlRuns>(case: Situation, runs: &mut R) -> Result<Reason,
     let doubt = match case {
         Situation { hangs: true, .. } => Reason::Hangs,
         Situation { lacks_message: true, .. } => Reason::NoMessage,
-        Situation { has_failed_request: true, .. } => Reason::Continued,
-        Situation { follows_trouble: true, .. } => Reason::MaybeLeftovers,
-        Situation { has_slept: true, .. } => Reason::InVain,
-        _ => Reason::AnswerDuringFault,
+        Situation { follows_trouble: true, has_failed_request: false, .. } => {
+            Reason::MaybeLeftovers
+        }
+        _ => Reason::Undecided,
     };
-    if case.cause == Cause::Stall && !case.has_failed_request {
+    if case.disturbance == Disturbance::Stall && !case.has_failed_request {
         // Holding the test would also prevent a race.
         let may_be_late = case.has_slept && runs.reaction(Held)? == Passes;
         return Ok(if may_be_late { Reason::TimeSensitive } else { Reason::Race });
+    }
+    // This precedes any wait, in which a doubled count might expire.
+    if case.is_repeated && runs.reaction(NeverArrived)? == Passes {
+        return Ok(Reason::Arrival);
     }
     let held = runs.reaction(Held)?;
     if matches!(held, Passes | Gone) {
         // A case that was not waiting for anything may merely have avoided a wrong answer.
         return Ok(match case {
             _ if case.has_polled || case.is_refused || case.hangs => Reason::Late,
-            Situation { has_failed_request: false, .. } => Reason::AnswerDuringFault,
+            Situation { has_failed_request: false, .. } => delayed_or(Reason::Undecided, runs)?,
             _ => match runs.reaction(NeverArrived)? {
-                Passes => Reason::Transient,
+                Passes => Reason::Arrival,
                 Same => Reason::Late,
                 _ => doubt,
             },
         });
     }
     if matches!(runs.reaction(OnlyHeld)?, Same | Similar) {
-        let is_delayed = matches!(runs.reaction(OnlyDelayed)?, Same | Similar);
-        return Ok(if is_delayed { Reason::Delayed } else { Reason::TimeSensitive });
+        return delayed_or(Reason::TimeSensitive, runs);
     }
     Ok(if !matches!(held, Same | Similar) {
         doubt
@@ -191,13 +203,18 @@ fn under_faults<R: ControlRuns>(case: Situation, runs: &mut R) -> Result<Reason,
         if case.is_refused || case.retries { Reason::Stuck } else { doubt }
     } else if runs.reaction(NeverArrived)? == Passes {
         Reason::Arrival
-    } else if (case.retries || !case.has_failed_request)
-        && runs.reaction(HeldAndCutOff)? == Different
+    } else if runs.effect()? == Some(Extent::Twice)
+        || (case.retries || !case.has_failed_request || runs.effect()?.is_some())
+            && runs.reaction(HeldAndCutOff)? == Different
     {
         Reason::Lasting
     } else {
         doubt
     })
+}
+
+fn delayed_or<R: ControlRuns>(doubt: Reason, runs: &mut R) -> Result<Reason, R::Error> {
+    Ok(if matches!(runs.reaction(OnlyDelayed)?, Same | Similar) { Reason::Delayed } else { doubt })
 }
 
 #[cfg(test)]

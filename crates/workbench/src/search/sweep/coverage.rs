@@ -27,6 +27,8 @@ pub struct ServiceResult {
     pub(super) no_overlap: Option<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     caps: Vec<String>,
+#[serde(skip_serializing_if = "Vec::is_empty")]
+blind_spots: Vec<String>,
     /// In the results of earlier versions, what its failure needs or why its fault was not tried.
     pub(super) note: Option<String>,
 }
@@ -54,7 +56,7 @@ impl ServiceResult {
         Self {
             size,
             no_overlap: survey.no_overlap.clone(),
-            caps: survey.caps.clone(),
+            caps: survey.caps.clone(), blind_spots: survey.blind_spots.clone(),
             ..Self::default()
         }
     }
@@ -86,15 +88,15 @@ pub struct PlanCoverage<'a> {
     random_seeds: u64,
     overlapping_seeds: u64,
     no_overlap: Option<&'a str>,
-    caps: &'a [String],
+    caps: &'a [String], blind_spots: &'a [String],
 }
 
 impl<'a> PlanCoverage<'a> {
     /// `None` if there are no results.
     pub(super) fn of(results: impl Iterator<Item = &'a ServiceResult>) -> Option<Self> {
         let mut results = results.peekable();
-        let ServiceResult { size, caps, .. } = results.peek()?;
-        let mut all = Self { size: *size, caps, ..Self::default() };
+        let ServiceResult { size, caps, blind_spots, .. } = results.peek()?;
+        let mut all = Self { size: *size, caps, blind_spots, ..Self::default() };
         for result in results {
             all.overlapping_seeds += u64::from(result.has_overlap);
             all.no_overlap = all.no_overlap.or(result.no_overlap.as_deref());
@@ -149,7 +151,8 @@ impl<'a> PlanCoverage<'a> {
             ("overlapping-seeds", self.overlapping_seeds.into()),
             ("no-overlap", self.no_overlap.map_or(Value::Nil, Value::from)),
             ("caps", Value::Vector(self.caps.iter().map(Value::string).collect())),
-            ("not-reached", Value::Vector(self.not_reached.values().map(Value::string).collect())),
+            ("not-judged", Value::Vector(self.blind_spots.iter().map(Value::string).collect())),
+("not-reached", Value::Vector(self.not_reached.values().map(Value::string).collect())),
         ])
     }
 }
@@ -185,7 +188,8 @@ impl fmt::Display for PlanCoverage<'_> {
             row("not reached", &format!("{} more", self.not_reached.len() - MAX_LISTED))?;
         }
         self.caps.iter().try_for_each(|cap| row("cap", cap))?;
-        match self.left() {
+        self.blind_spots.iter().try_for_each(|data| row("not judged", data))?;
+match self.left() {
             0 => Ok(()),
             left => row(
                 "left",

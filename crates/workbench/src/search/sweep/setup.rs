@@ -14,6 +14,7 @@ use crate::plan::episodes::Episode;
 use crate::plan::service::{PointKind, Survey, TestRule};
 use crate::plan::{KillStorage, Plan, PlannedHost};
 use crate::run::nemeses::{ADVERSARY, KILL, OPERATOR, STALL};
+use crate::search::judge::Baselines;
 use crate::search::trial::{Action, Trial};
 
 /// After a planned outage, the recovery time grows by this much.
@@ -32,6 +33,7 @@ pub(super) struct Setup {
     pub(super) subject: Subject,
     /// The attacks on its recoveries, by rank.
     pub(super) episodes: Vec<Episode>,
+    pub(super) baselines: Baselines,
 }
 
 impl Setup {
@@ -51,7 +53,7 @@ impl Setup {
         let is_probed = HAS_SUPERVISOR && !subject.recoveries.is_empty();
         let episodes =
             if is_probed { episodes::ranked(&base, &limits, &subject) } else { Vec::new() };
-        Self { base, limits, subject, episodes }
+        Self { baselines: Baselines::new(base.clone()), base, limits, subject, episodes }
     }
 
     /// Whether a seed may have this fault.

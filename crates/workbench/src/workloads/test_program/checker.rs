@@ -14,11 +14,11 @@ use glomers_check::{
 
 use super::completion::{Requests, failures};
 use super::released::{self, Circumstances};
-use crate::plan::cases::{CaseResult, CaseVerdict, Reason};
+use crate::plan::cases::{CaseResult, CaseVerdict, Cause, Reason};
 use crate::plan::cluster_file::definition::CHECK;
 use crate::plan::service::TestRule;
 use crate::similarity::pattern;
-use crate::text::count;
+use crate::text::{count, joined};
 use crate::workloads::clients::is_timeout;
 
 /// The key in the results that lists the messages of the first failures that a fault explains.
@@ -55,7 +55,7 @@ pub(crate) struct Executions {
     /// The first failure of each kind that counts against the servers.
     violations: Vec<Failed>,
     /// What control runs have shown about the first one.
-    proof: Option<Reason>,
+    proof: Option<String>,
     /// Why the failures of this run prove nothing.
     doubts: Vec<Finding>,
     allowed: Vec<Failed>,
@@ -106,7 +106,7 @@ impl Checker for Executions {
             .compact_sort_by_key(|failed| failed.kind == FindingKind::TestConnectionError);
         let (validity, findings) = if let Some(first) = self.violations.first() {
             let mut findings: Vec<_> = self.violations.iter().map(|it| it.finding("The")).collect();
-            findings.extend(self.proof.map(|it| Finding::remark(it.sentence().to_owned(), [])));
+            findings.extend(self.proof.map(|it| Finding::remark(it, [])));
             if first.kind == FindingKind::TestConnectionError {
                 findings.push(hint(
                     "requests are expected to fail under faults. Retry them in the test, or set \
@@ -210,13 +210,13 @@ impl Executions {
                 if self.violations.iter().all(|earlier| earlier.kind != failed.kind) =>
             {
                 if self.violations.is_empty() && reason < Reason::AfterRecovery {
-                    self.proof = Some(reason);
+                    self.proof = Some(evidence(result));
                 }
                 self.violations.push(failed);
             }
             CaseVerdict::Review if self.undecided.is_empty() => {
                 self.undecided =
-                    vec![failed.finding("The"), Finding::remark(result.explanation(), [])];
+                    vec![failed.finding("The"), Finding::remark(evidence(result), [])];
             }
             CaseVerdict::Accepted | CaseVerdict::Interrupted
                 if self.allowed.len() < MAX_ALLOWED_FAILURES =>
@@ -283,6 +283,13 @@ impl Failed {
         let program = if *kind == FindingKind::CheckFailed { "check" } else { "test" };
         Finding::of(*kind, format!("{opening} {program} {outcome}"), operations.clone())
     }
+}
+
+/// What the judge has found out about a failure.
+fn evidence(result: &CaseResult) -> String {
+    let Some(Cause::Effect(effect)) = &result.cause else { return result.explanation() };
+    let writes = effect.writes.iter().map(|write| format!("{} {}", write.outcome.name(), write.name));
+    format!("{}: {}. {}", effect.headline(), joined(writes, "; "), result.explanation())
 }
 
 /// The launcher's description of a failure.

@@ -48,14 +48,17 @@ pub(crate) fn is_retried(completion: &Operation) -> bool {
 
 /// The entry that lists the failures of an execution.
 pub(crate) fn failures_entry(failures: &[CaseResult]) -> (Name, Value) {
-    let row = |CaseResult { case, message, reason, flaw, .. }: &CaseResult| {
+    let row = |CaseResult { case, message, reason, flaw, cause, .. }: &CaseResult| {
+let cause = cause.as_ref().map(|cause| serde_json::json!(cause).to_string());
         let (reason, flaw) = (serde_json::json!(reason), serde_json::json!(flaw));
         let texts = [
             ("case", &**case),
             ("message", message),
             ("ground", reason.as_str().unwrap_or_default()),
         ];
-        Value::record(texts.into_iter().chain(flaw.as_str().map(|flaw| ("flaw", flaw))))
+        let of_ruling = [("flaw", flaw.as_str()), ("cause", cause.as_deref())];
+        let of_ruling = of_ruling.into_iter().filter_map(|(key, text)| Some((key, text?)));
+        Value::record(texts.into_iter().chain(of_ruling))
     };
     (FAILURES.into(), Value::Vector(failures.iter().map(row).collect()))
 }
@@ -69,6 +72,7 @@ pub(super) fn failures(completion: &Operation) -> Option<Vec<CaseResult>> {
         let text = |key| row.get(key)?.as_str();
         Some(CaseResult {
             flaw: text("flaw").and_then(variant),
+cause: text("cause").and_then(|json| serde_json::from_str(json).ok()),
             message: text("message")?.to_owned(),
             is_final: completion.get("final?").is_some(),
             ..CaseResult::new(text("case")?, variant::<Reason>(text("ground")?)?)
@@ -80,15 +84,17 @@ pub(super) fn failures(completion: &Operation) -> Option<Vec<CaseResult>> {
 /// An entry of a history as its checker must see it, given the rulings of its run.
 pub fn with_rulings<'a>(entry: &'a Operation, rulings: &[Ruling]) -> Cow<'a, Operation> {
     let mut own = rulings.iter().filter(|it| it.failure.operation == entry.index).peekable();
-    let Some(mut results) = own.peek().and_then(|_| failures(entry)) else {
+    if own.peek().is_none() {
         return Cow::Borrowed(entry);
-    };
+    }
+    let mut results = failures(entry).unwrap_or_default();
     for ruling in own {
-        if let Some(result) = results.get_mut(ruling.failure.position) {
-            ruling.apply_to(result);
+        match results.get_mut(ruling.failure.position) {
+            Some(result) => ruling.apply_to(result),
+            None => results.extend(ruling.unseen()),
         }
     }
-    let mut entry = entry.clone();
+let mut entry = entry.clone();
     entry.extra.retain(|(key, _)| key != FAILURES);
     entry.extra.push(failures_entry(&results));
     Cow::Owned(entry)

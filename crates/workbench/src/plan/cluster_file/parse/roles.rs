@@ -10,14 +10,16 @@ use toml::de::DeTable;
 use super::servers::{SERVER_KEYS, is_plain_name};
 use super::{Reader, TASK_TIMEOUT, integer};
 use crate::plan::cluster_file::TEST;
-use crate::plan::cluster_file::definition::{Command, Faults, Role, SETUP, Task};
+use crate::plan::cluster_file::definition::{
+    Command, Faults, Role, SETUP, STATE, STATE_TIMEOUT, Server, Task,
+};
 use crate::plan::cluster_file::template::find_role;
 use crate::plan::document::{Item, Key, Mistake, entries};
 use crate::plan::name_problem;
 
 /// The keys of a role, besides those of its own server.
-const ROLE_KEYS: [&str; 8] =
-    ["count", "needs", "restart", "setup", "operator", "faults", "volatile", "server"];
+const ROLE_KEYS: [&str; 9] =
+    ["count", "needs", "restart", "setup", "state", "operator", "faults", "volatile", "server"];
 /// These have another meaning in logs, to the resolver, or in fault scripts.
 const RESERVED_NAMES: [&str; 6] = [TEST, SETUP, "localhost", "all", "others", "nobody"];
 /// The test needs an address too.
@@ -107,19 +109,32 @@ impl Reader<'_> {
                     self.add_servers(tables, &mut role.servers)?;
                 }
                 SETUP => {
-                    let server = &role.servers[0];
-                    let task = Task {
-                        run: self.command(value)?,
-                        environment: server.first.environment.clone(),
-                        is_unprivileged: server.is_unprivileged,
-                        timeout: Some(TASK_TIMEOUT),
-                    };
-                    role.tasks.insert(SETUP, task);
+                    role.tasks
+                        .insert(SETUP, self.task_beside(&role.servers[0], value, TASK_TIMEOUT)?);
+                }
+                "state" => {
+                    role.tasks
+                        .insert(STATE, self.task_beside(&role.servers[0], value, STATE_TIMEOUT)?);
                 }
                 _ => {}
             }
         }
         Ok(role)
+    }
+
+    /// A command with the environment and the user of a server.
+    fn task_beside(
+        &self,
+        server: &Server,
+        value: &Item<'_>,
+        timeout: Duration,
+    ) -> Result<Task, Mistake> {
+        Ok(Task {
+            run: self.command(value)?,
+            environment: server.first.environment.clone(),
+            is_unprivileged: server.is_unprivileged,
+            timeout: Some(timeout),
+        })
     }
 
     /// The keys `operator.NAME`. Each name is a word of fault scripts and of logs.

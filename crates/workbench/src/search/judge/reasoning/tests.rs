@@ -7,7 +7,7 @@ const BEFORE: Experiment = OnlyInterrupted { has_arrived: false };
 const AFTER: Experiment = OnlyInterrupted { has_arrived: true };
 
 /// Fails with the first experiment that it has no reaction to.
-struct Table<'a>(Situation, &'a [(Experiment, Reaction)]);
+struct Table<'a>(Situation, &'a [(Experiment, Reaction)], Option<Extent>);
 
 impl ControlRuns for Table<'_> {
     type Error = Experiment;
@@ -24,15 +24,19 @@ impl ControlRuns for Table<'_> {
         let known = self.1.iter().find(|(known, _)| *known == experiment);
         known.map(|&(_, reaction)| reaction).ok_or(experiment)
     }
+
+    fn effect(&mut self) -> Result<Option<Extent>, Experiment> {
+        Ok(self.2)
+    }
 }
 
 /// Asserts that exactly these experiments are made, in this order.
 #[track_caller]
 fn check(case: Situation, reactions: &[(Experiment, Reaction)], reason: Reason) {
     for (done, (next, _)) in reactions.iter().enumerate() {
-        assert_eq!(decide(&mut Table(case, &reactions[..done])), Err(*next));
+        assert_eq!(decide(&mut Table(case, &reactions[..done], None)), Err(*next));
     }
-    assert_eq!(decide(&mut Table(case, reactions)), Ok(reason));
+    assert_eq!(decide(&mut Table(case, reactions, None)), Ok(reason));
 }
 
 #[test]
@@ -45,28 +49,33 @@ fn each_reason_follows_from_its_experiments() {
     let (twice, never) = ((NeverArrived, Passes), (NeverArrived, Same));
 
     check(failed, &[(CutOff, Same)], Reason::FailedRequest);
-    check(failed, &[(CutOff, Similar), held, patient, never], Reason::Continued);
+    check(failed, &[(CutOff, Similar), held, patient, never], Reason::Undecided);
     check(failed, &[(CutOff, Different), held, patient, twice, calm], Reason::Arrival);
     check(
         Situation { is_refused: true, may_be_honest: false, ..failed },
         &[held, patient, calm],
         Reason::Stuck,
     );
-    check(failed, &[(CutOff, Different), (Held, Passes), twice, calm], Reason::Transient);
+    check(failed, &[(CutOff, Different), (Held, Passes), twice, calm], Reason::Arrival);
     check(failed, &[(CutOff, Different), (Held, Passes), never], Reason::Late);
     check(polling, &[(Held, Passes)], Reason::Late);
+    let repeated = Situation { is_repeated: true, ..polling };
+    check(repeated, &[twice, calm], Reason::Arrival);
+    check(repeated, &[never, (Held, Passes)], Reason::Late);
+    check(Situation { is_fixture: true, ..repeated }, &[twice], Reason::Leftovers);
     check(polling, &[held, patient, never, (HeldAndCutOff, Different), calm], Reason::Lasting);
-    check(answered, &[held, patient, never, (HeldAndCutOff, Same)], Reason::AnswerDuringFault);
-    check(answered, &[(Held, Passes)], Reason::AnswerDuringFault);
+    check(answered, &[held, patient, never, (HeldAndCutOff, Same)], Reason::Undecided);
+    check(answered, &[(Held, Passes), (OnlyDelayed, Passes)], Reason::Undecided);
+    check(answered, &[(Held, Passes), (OnlyDelayed, Similar), calm], Reason::Delayed);
     check(answered, &[held, (OnlyHeld, Same), (OnlyDelayed, Same), calm], Reason::Delayed);
     check(answered, &[held, (OnlyHeld, Same), (OnlyDelayed, Passes)], Reason::TimeSensitive);
     check(answered, &[held, patient, twice, (WithoutFaults, Same)], Reason::Flaky);
     check(last, &[(BEFORE, Same), (Restarted, Same)], Reason::Leftovers);
     check(last, &[(BEFORE, Same), (Restarted, Invalid)], Reason::MaybeLeftovers);
     check(last, &[(BEFORE, Passes), (AFTER, Invalid), (Restarted, Same)], Reason::MaybeLeftovers);
-    check(failed, &[(CutOff, Different), held, patient, (NeverArrived, Gone)], Reason::Continued);
-    check(Situation { cause: Cause::Overlap, ..answered }, &[], Reason::Race);
-    check(Situation { cause: Cause::Overlap, ..failed }, &[], Reason::Unconfirmed);
+    check(failed, &[(CutOff, Different), held, patient, (NeverArrived, Gone)], Reason::Undecided);
+    check(Situation { disturbance: Disturbance::Overlap, ..answered }, &[], Reason::Race);
+    check(Situation { disturbance: Disturbance::Overlap, ..failed }, &[], Reason::Undecided);
     let hung = Situation { is_unfinished: true, hangs: true, follows_trouble: true, ..answered };
     check(hung, &[held, patient], Reason::Hangs);
     check(last, &[(BEFORE, Passes), (AFTER, Passes), (Restarted, Same)], Reason::MaybeLeftovers);
@@ -75,6 +84,26 @@ fn each_reason_follows_from_its_experiments() {
         &[(BEFORE, Passes), (AFTER, Passes), (Restarted, Passes), calm],
         Reason::NeedsRestart,
     );
+}
+
+#[test]
+fn an_effect_makes_a_lasting_failure_wrong() {
+    let case = Situation { has_failed_request: true, ..Situation::default() };
+    for (effect, without_answers, reason) in [
+        (None, Different, Reason::Undecided),
+        (Some(Extent::Twice), Same, Reason::Lasting),
+        (Some(Extent::None), Different, Reason::Lasting),
+        (Some(Extent::None), Same, Reason::Undecided),
+    ] {
+        let reactions = [
+            (Held, Same),
+            (OnlyHeld, Passes),
+            (NeverArrived, Impossible),
+            (HeldAndCutOff, without_answers),
+            (WithoutFaults, Passes),
+        ];
+        assert_eq!(decide(&mut Table(case, &reactions, effect)), Ok(reason), "{effect:?}");
+    }
 }
 
 #[test]
@@ -95,7 +124,10 @@ fn without_valid_experiments_a_case_is_neither_excused_nor_blamed() {
     for _ in 0..2_000 {
         let mut flag = || random.chance(0.5);
         let reactions = experiments.map(|it| (it, if flag() { Impossible } else { Invalid }));
+        let effect = flag().then_some(Extent::Twice);
         let case = Situation {
+            is_repeated: flag(),
+            is_fixture: flag(),
             is_final: flag(),
             is_check: flag(),
             follows_trouble: flag(),
@@ -112,7 +144,7 @@ fn without_valid_experiments_a_case_is_neither_excused_nor_blamed() {
             ..Situation::default()
         };
         assert_eq!(
-            decide(&mut Table(case, &reactions)).map(Reason::verdict),
+            decide(&mut Table(case, &reactions, effect)).map(Reason::verdict),
             Ok(CaseVerdict::Review),
             "{case:?}"
         );

@@ -1,0 +1,47 @@
+//! Collects what the parts of a run have recorded.
+
+use std::mem;
+
+use glomers_node::Time;
+use glomers_world::internal::stalls::Stalling;
+use glomers_world::internal::work;
+
+use super::Runner;
+use crate::run::account::Account;
+use crate::run::cluster::SnapshotReader;
+use crate::run::nemeses;
+use crate::run::requests::RequestLog;
+use crate::run::test_host::TestHost;
+
+impl Runner<'_> {
+    pub(super) fn take_account(&mut self) -> Account {
+        let (requests, exchanges) =
+            self.requests.take().map(RequestLog::finish).unwrap_or_default();
+        Account {
+            ready: self.origin.since(Time::ZERO),
+            ended: self.world.now().since(Time::ZERO),
+            has_planned_faults: !self.plan.nemesis.is_empty()
+                || self.plan.faults().iter().any(|statement| statement.fault.is_some()),
+            faults: mem::take(&mut self.nemesis.injected),
+            omissions: mem::take(&mut self.nemesis.omissions),
+            episodes: mem::take(&mut self.nemesis.episodes),
+            stalls_threads: nemeses::stalling(&self.plan) == Stalling::Anywhere,
+            stall_restriction: self.cluster.stall_restriction(&self.world),
+            thread_switches: self.cluster.thread_switches(&self.world),
+            work: work(&self.world),
+            hash_before_recovery: self.hash_before_recovery,
+            restarts: mem::take(&mut self.cluster.restarts),
+            commands: self.cluster.command_tallies(&self.world),
+            file_uses: self.cluster.file_uses(&self.world),
+            logs: mem::take(&mut self.cluster.logs),
+            requests,
+            exchanges,
+            snapshots: self.snapshots.take().map(SnapshotReader::finish).unwrap_or_default(),
+            is_test_isolated: self
+                .test
+                .as_ref()
+                .is_some_and(|it| it.is_isolated(&self.plan, &self.world)),
+            test: self.test.take().map(TestHost::finish).unwrap_or_default(),
+        }
+    }
+}

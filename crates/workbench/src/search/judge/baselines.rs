@@ -1,0 +1,151 @@
+//! The runs without faults that the seeds of a search share. They have a seed of their own, so the
+//! parts that their requests have in common with another run's are no identifiers.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use glomers_protocol::NodeId;
+
+use super::policy::LONG_RECOVERY;
+use super::runs::Runs;
+use crate::executor::ExecuteError;
+use crate::plan::Plan;
+use crate::plan::service::TestRule;
+use crate::run::requests::{Exchange, name};
+use crate::search::points::is_commit;
+use crate::search::trial::calm;
+
+const SEED: u64 = u32::MAX as u64;
+/// This many snapshots test the command `state`.
+const SAMPLES: usize = 8;
+
+/// Executes each baseline when it is first needed. No result depends on which seed that is.
+#[derive(Debug)]
+pub(crate) struct Baselines {
+    plan: Plan,
+    /// By the case that runs alone.
+    known: Memo<Option<TestRule>, Arc<Baseline>>,
+    shows_changes: Memo<NodeId, bool>,
+}
+
+/// One execution of the test. If a host has the key `state`, the service then idles for a while.
+#[derive(Debug)]
+pub(super) struct Baseline {
+    pub(super) exchanges: Vec<Exchange>,
+    /// From this time on, no work is left from the test.
+    pub(super) idle_from: Duration,
+    pub(super) parts: FixedParts,
+}
+
+/// The parts of the names of a run's requests.
+#[derive(Debug)]
+pub(super) struct FixedParts(BTreeSet<String>);
+
+#[derive(Debug)]
+struct Memo<K, V>(Mutex<BTreeMap<K, V>>);
+
+impl Baselines {
+    pub(crate) fn new(plan: Plan) -> Self {
+        Self { plan, known: Memo(Mutex::default()), shows_changes: Memo(Mutex::default()) }
+    }
+
+    /// The one that executes the same cases as a plan.
+    pub(super) fn of(
+        &self,
+        plan: &Plan,
+        runs: &mut Runs<'_>,
+    ) -> Result<Arc<Baseline>, ExecuteError> {
+        let only = plan.test_rules.iter().find(|rule| matches!(rule, TestRule::Only(_)));
+        self.with_selection(only, runs)
+    }
+
+    pub(super) fn of_suite(&self, runs: &mut Runs<'_>) -> Result<Arc<Baseline>, ExecuteError> {
+        self.with_selection(None, runs)
+    }
+
+    /// Whether the key `state` of a store prints anything that the suite changes. A command that
+    /// reads the wrong database would excuse every suspect.
+    pub(super) fn shows_changes(
+        &self,
+        store: &NodeId,
+        runs: &mut Runs<'_>,
+    ) -> Result<bool, ExecuteError> {
+        self.shows_changes.get_or_try(store.clone(), || {
+            let (baseline, mut names) = (self.of_suite(runs)?, BTreeSet::new());
+            let commits =
+                baseline.exchanges.iter().filter(|Exchange { request, synced_at, .. }| {
+                    request.dest == *store && synced_at.is_some() && names.insert(&request.name)
+                });
+            let mut times = Vec::from_iter(commits.map(|commit| commit.request.at));
+            times.push(baseline.idle_from);
+            let times = times.iter().step_by(times.len().div_ceil(SAMPLES));
+            let rules = times.map(|at| TestRule::ReadsState(*at, store.clone()));
+            let account = runs.execute(self.plan_with(rules))?;
+            Ok(account.snapshots.windows(2).any(|pair| pair[0].records != pair[1].records))
+        })
+    }
+
+    fn with_selection(
+        &self,
+        only: Option<&TestRule>,
+        runs: &mut Runs<'_>,
+    ) -> Result<Arc<Baseline>, ExecuteError> {
+        self.known.get_or_try(only.cloned(), || {
+            let account = runs.execute(self.plan_with(only.cloned()))?;
+            let end = account.test.cases.iter().map(|case| case.period.end).max();
+            Ok(Arc::new(Baseline {
+                exchanges: account.exchanges.clone(),
+                idle_from: end.unwrap_or_default() + self.plan.recovery.min(LONG_RECOVERY / 3),
+                parts: FixedParts::of(&account.exchanges),
+            }))
+        })
+    }
+
+    fn plan_with(&self, rules: impl IntoIterator<Item = TestRule>) -> Plan {
+        let mut plan = Plan { seed: SEED, fail_fast: false, ..calm(&self.plan) };
+        plan.test_rules = rules.into_iter().chain([TestRule::Lenient, TestRule::Probe]).collect();
+        if plan.hosts().iter().any(|host| host.has_state) {
+            plan.time_limit += LONG_RECOVERY;
+        } else {
+            plan.test_rules.insert(TestRule::EndsEarly);
+        }
+        plan
+    }
+}
+
+impl FixedParts {
+    pub(super) fn of(exchanges: &[Exchange]) -> Self {
+        let parts = exchanges.iter().flat_map(|exchange| name::pieces(&exchange.request.name));
+        Self(BTreeSet::from_iter(parts).into_iter().map(str::to_owned).collect())
+    }
+
+    /// The names of the requests of a run with another seed, without their identifiers. The end of
+    /// a transaction also gets the name of the request before it.
+    pub(super) fn names(&self, exchanges: &[Exchange]) -> Vec<String> {
+        let mut statements = BTreeMap::new();
+        let name = |Exchange { request, .. }: &Exchange| {
+            let command = name::pieces(&request.name).next();
+            let is_kept = |part: &str| Some(part) == command || self.0.contains(part);
+            let name = name::keep_parts(&request.name, is_kept);
+            let previous = statements.insert(request.connection, name.clone());
+            match previous.filter(|_| is_commit(&name)) {
+                Some(statement) => format!("{name} after {statement}"),
+                None => name,
+            }
+        };
+        exchanges.iter().map(name).collect()
+    }
+}
+
+impl<K: Ord, V: Clone> Memo<K, V> {
+    /// Two threads may compute the same value, but neither waits for the other's run.
+    fn get_or_try<E>(&self, key: K, compute: impl FnOnce() -> Result<V, E>) -> Result<V, E> {
+        let values = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(value) = values().get(&key) {
+            return Ok(value.clone());
+        }
+        let value = compute()?;
+        Ok(values().entry(key).or_insert(value).clone())
+    }
+}

@@ -1,0 +1,156 @@
+//! The effect of a fault on what the test's own process writes.
+//!
+//! Its traffic does not show where one call of a library ends. So no write counts as half of an
+//! operation: it is only repeated, or missing although the test has passed.
+
+use std::time::Duration;
+
+use super::calls::{Call, Calls, Counts, is_fixture};
+use super::{Anomaly, Context, Variant};
+use crate::plan::cases::{Effect, Extent, Flaw, Write, WriteOutcome};
+use crate::run::account::Account;
+use crate::run::test_host::CaseRun;
+use crate::search::judge::baselines::FixedParts;
+use crate::search::judge::runs::{Abort, Runs};
+
+/// A missing write is the one that the fault has hit, or one that depends on that request's reply.
+/// Later differences may come from the delay.
+const MAX_DISTANCE: usize = 2;
+/// This many commits after a repeated one are read too.
+const MAX_LATER_COMMITS: usize = 8;
+
+pub(super) fn anomaly(
+    context: &Context<'_>,
+    runs: &mut Runs<'_>,
+) -> Result<Option<Anomaly>, Abort> {
+    let account = context.run.account;
+    let calls = context.calls(account);
+    let actual = commits(context, &calls, Some(account));
+    let parts = FixedParts::of(&account.exchanges);
+    let usual = Calls::new(&context.baseline.exchanges, &parts, &context.stores);
+    let has_passed = !execution(context, account).any(CaseRun::has_failed);
+    let is_suspect = match has_passed {
+        true => Counts::of(&actual) != Counts::of(&commits(context, &usual, None)),
+        false => recurrences(context, &actual).next().is_some(),
+    };
+    let Some(hit) = unanswered(context, &calls).filter(|_| is_suspect) else { return Ok(None) };
+
+    let reference = context.vary(context.without_fault(), context.start, runs)?;
+    let expected_calls = context.calls(&reference.account);
+    let expected = commits(context, &expected_calls, Some(&reference.account));
+    let [actual_counts, expected_counts] = [&actual, &expected].map(|all| Counts::of(all));
+    let surplus =
+        |call: &Call<'_>| actual_counts.get(&call.name).cmp(&expected_counts.get(&call.name));
+    // A case that fails early has fewer commits in all, but still more copies of the repeated one.
+    let is_extra = |commits: &&[&Call<'_>]| {
+        let (first, last) = (commits[0], commits[commits.len() - 1]);
+        let copies = |all: &[&Call<'_>]| all.iter().filter(|call| call.is_copy_of(first)).count();
+        surplus(first).is_gt() || last.is_copy_of(first) && copies(&actual) > copies(&expected)
+    };
+    if let Some(commits) = recurrences(context, &actual).find(is_extra)
+        && let Some(anomaly) = repeated(context, &calls, commits, runs)?
+    {
+        return Ok(Some(anomaly));
+    }
+    let mut next = expected.iter().filter(|call| call.at() >= hit.at()).take(MAX_DISTANCE);
+    match next.find(|call| has_passed && surplus(call).is_lt()) {
+        Some(commit) => missing(context, &reference, commit, runs),
+        None => Ok(None),
+    }
+}
+
+/// The first request of the test that the fault has cost its reply.
+fn unanswered<'a>(context: &Context<'_>, calls: &'a Calls<'a>) -> Option<&'a Call<'a>> {
+    let mut own = calls.of_test().filter(|call| context.case.period.contains(&call.at()));
+    let earlier =
+        own.clone().rfind(|call| call.at() < context.start && call.exchange.status().is_none());
+    earlier.or_else(|| own.find(|call| call.exchange.status().is_none()))
+}
+
+fn execution<'a>(context: &Context<'_>, run: &'a Account) -> impl Iterator<Item = &'a CaseRun> {
+    let index = context.case.execution.index;
+    run.test.cases.iter().filter(move |case| case.execution.index == index)
+}
+
+/// The library's commits in the case's execution of a run, or in the baseline.
+fn commits<'a>(
+    context: &Context<'_>,
+    calls: &'a Calls<'a>,
+    run: Option<&Account>,
+) -> Vec<&'a Call<'a>> {
+    let end = run.and_then(|run| execution(context, run).map(|case| case.period.end).max());
+    let period =
+        end.map_or(Duration::ZERO..=Duration::MAX, |end| context.case.execution.start..=end);
+    let mut stores = context.stores.clone();
+    stores.retain(|store| !is_fixture(&context.baseline.exchanges, store));
+    let own = calls.of_test().filter(|call| call.is_commit && period.contains(&call.at()));
+    own.filter(|call| stores.contains(&call.request().dest)).collect()
+}
+
+/// Each range of the case's commits from one before the fault to the next with the same name.
+fn recurrences<'a>(
+    context: &Context<'_>,
+    commits: &'a [&'a Call<'a>],
+) -> impl Iterator<Item = &'a [&'a Call<'a>]> {
+    let position = |time| commits.partition_point(|call| call.at() < time);
+    let period = &context.case.period;
+    let [start, fault, end] = [period.start, context.start, period.end].map(position);
+    (fault..end).filter_map(move |last| {
+        let first = (start..last).rfind(|&first| commits[first].name == commits[last].name)?;
+        (first < fault).then(|| &commits[first..=last])
+    })
+}
+
+/// The anomaly, if the last of these commits changes the data while the first one is in effect.
+fn repeated(
+    context: &Context<'_>,
+    calls: &Calls<'_>,
+    commits: &[&Call<'_>],
+    runs: &mut Runs<'_>,
+) -> Result<Option<Anomaly>, Abort> {
+    let (last, name) = (commits.len() - 1, &commits[0].name);
+    let all = [commits, &later_commits(context, calls, commits[last])].concat();
+    let effect = effect(name, Extent::Twice, &[WriteOutcome::Committed, WriteOutcome::Repeated]);
+    let data = match context.read((&context.with_fault(), context.run.account), &all, None, runs)? {
+        Ok(data) => data,
+        Err(flaw) => return Ok(Some(context.anomaly(effect, Some(flaw)))),
+    };
+    let has_changed = |commit| !data.changed_by(commit).is_empty();
+    let is_in_effect = data.changed_by(0).iter().any(|key| data.net_before(last, key) != 0);
+    // A case arranges, acts and then reads the result, so a fixture's write precedes another one.
+    let flaw = (last + 1..all.len()).any(has_changed).then_some(Flaw::MaybeFixture);
+    Ok((is_in_effect && has_changed(last)).then(|| context.anomaly(effect, flaw)))
+}
+
+/// The other commits between a write and the last read before the case fails.
+fn later_commits<'a>(
+    context: &Context<'_>,
+    calls: &'a Calls<'a>,
+    write: &Call<'_>,
+) -> Vec<&'a Call<'a>> {
+    let Some(failure) = context.case.failures.first() else { return Vec::new() };
+    let last_read = calls.of_test().rfind(|call| !call.is_commit && call.at() < failure.at);
+    let between = write.index..last_read.map_or(0, |read| read.index);
+    let commits = calls.of_test().filter(|call| call.is_commit && between.contains(&call.index));
+    commits.filter(|call| call.name != write.name).take(MAX_LATER_COMMITS).collect()
+}
+
+/// The anomaly, if this commit changes the data in the run without the fault.
+fn missing(
+    context: &Context<'_>,
+    Variant { plan, account }: &Variant,
+    commit: &Call<'_>,
+    runs: &mut Runs<'_>,
+) -> Result<Option<Anomaly>, Abort> {
+    let data = context.read((plan, account), &[commit], None, runs)?;
+    let is_harmless = data.as_ref().is_ok_and(|data| data.changed_by(0).is_empty());
+    let effect = effect(&commit.name, Extent::None, &[WriteOutcome::Missing]);
+    Ok((!is_harmless).then(|| context.anomaly(effect, data.err())))
+}
+
+/// Each case chooses keys of its own, so the operation has only the first part of a key.
+fn effect(name: &str, extent: Extent, outcomes: &[WriteOutcome]) -> Effect {
+    let writes = outcomes.iter().map(|&outcome| Write::new(name, outcome)).collect();
+    let operation = name.split_once(':').map_or(name.to_owned(), |(start, _)| format!("{start}:*"));
+    Effect { operation, extent, is_acknowledged: false, writes }
+}

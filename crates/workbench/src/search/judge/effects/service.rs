@@ -1,0 +1,191 @@
+//! The effect of a request on what the servers write.
+//!
+//! The run is replayed with and without the fault. In both, the test stands still after the request,
+//! until the service has recovered. So outboxes and compensations can finish, and neither a later
+//! request nor a teardown changes the data.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::calls::{Call, Calls, Counts};
+use super::comparison::{Answer, Commit, Comparison, Writes};
+use super::usual::Usual;
+use super::{Anomaly, Context, Variant, ending_at};
+use crate::plan::Plan;
+use crate::plan::service::TestRule;
+use crate::run::nemeses::REACTION_TIME;
+use crate::search::judge::runs::{Abort, Runs};
+
+/// The test's last request before the fault.
+struct Request<'a> {
+    /// The request and the test's retries of it.
+    attempts: Vec<&'a Call<'a>>,
+    /// The test's next request, in the same execution.
+    next: Option<&'a Call<'a>>,
+}
+
+pub(super) fn anomaly(
+    context: &Context<'_>,
+    runs: &mut Runs<'_>,
+) -> Result<Option<Anomaly>, Abort> {
+    let calls = context.calls(context.run.account);
+    let usual = Usual::of(context.baseline, context.run.account, &context.stores);
+    let Some(request) = Request::find(context, &calls, &usual) else { return Ok(None) };
+    let answer = request.answer(context, &usual);
+    if !is_suspect(&calls, &usual, &request, answer) {
+        return Ok(None);
+    }
+    let hold = request.end(context).max(context.start);
+    let healed =
+        context.run.faults.iter().map(|fault| fault.period().end).fold(hold, Duration::max);
+    let end = healed.max(context.case.period.end) + context.run.recovery;
+    let expected =
+        context.vary(held(context.without_fault(), context.start, end), context.start, runs)?;
+    let actual = context.vary(held(context.with_fault(), hold, end), hold, runs)?;
+    let answer = if request.is_concurrent(&context.calls(&expected.account)) {
+        Answer::Unknown
+    } else {
+        answer
+    };
+    compare(context, &request, answer, [&expected, &actual], end, runs)
+}
+
+/// Most faults leave all commits as they are, or fail a request before its first one.
+fn is_suspect(calls: &Calls<'_>, usual: &Usual<'_>, request: &Request<'_>, answer: Answer) -> bool {
+    let (actual, expected) = (usual.commits(calls), usual.commits(&usual.calls));
+    let period = request.first().at()..request.next.map_or(Duration::MAX, Call::at);
+    Counts::of(&actual) != Counts::of(&expected)
+        && (answer == Answer::Usual || actual.iter().any(|commit| period.contains(&commit.at())))
+}
+
+/// Compares the syncs of the runs without and with the fault, and then their data.
+fn compare(
+    context: &Context<'_>,
+    request: &Request<'_>,
+    answer: Answer,
+    variants: [&Variant; 2],
+    end: Duration,
+    runs: &mut Runs<'_>,
+) -> Result<Option<Anomaly>, Abort> {
+    // Only the other cases may show that a write is routine.
+    let suite = context.baselines.of_suite(runs)?;
+    let [mut usual, in_suite] = [context.baseline, &suite]
+        .map(|baseline| Usual::of(baseline, &variants[0].account, &context.stores));
+    usual.ignored.extend(in_suite.ignored);
+    let calls = variants.map(|variant| context.calls(&variant.account));
+    let period = request.start_of_work(&calls[0], &usual)..end;
+    let commits = calls.each_ref().map(|calls| {
+        Vec::from_iter(
+            usual.commits(calls).into_iter().filter(|commit| period.contains(&commit.at())),
+        )
+    });
+    let [expected, actual] = [0, 1].map(|side| request.writes(&calls[side], &commits[side]));
+    let mut comparison = Comparison { request: &request.first().name, answer, expected, actual };
+    let Some(suspect) = comparison.effect() else { return Ok(None) };
+    for (side, writes) in [&mut comparison.expected, &mut comparison.actual].into_iter().enumerate()
+    {
+        let Variant { plan, account } = variants[side];
+        match context.read((plan, account), &commits[side], Some(end), runs)? {
+            Ok(data) => writes.data = Some(data),
+            Err(flaw) => return Ok(Some(context.anomaly(suspect, Some(flaw)))),
+        }
+    }
+    Ok(comparison.effect().map(|effect| context.anomaly(effect, None)))
+}
+
+/// The plan in which the test stands still from `start` on.
+fn held(plan: Plan, start: Duration, end: Duration) -> Plan {
+    let mut plan = ending_at(plan, end);
+    plan.test_rules.insert(TestRule::Held(start, plan.time_limit));
+    plan
+}
+
+impl<'a> Request<'a> {
+    fn find(context: &Context<'_>, calls: &'a Calls<'a>, usual: &Usual<'_>) -> Option<Self> {
+        let first = calls.of_test().rfind(|call| call.at() < context.start)?;
+        let cases = context.run.account.test.cases.iter();
+        let own = cases.filter(|case| case.execution == context.case.execution);
+        let end = own.map(|case| case.period.end).max()?;
+        let own = calls
+            .of_test()
+            .filter(|call| (context.case.execution.start..=end).contains(&call.at()));
+        let (earlier, later): (Vec<_>, Vec<_>) = own.partition(|call| call.index <= first.index);
+        let is_copy =
+            |call: &&&Call<'_>| call.is_copy_of(first) && context.case.period.contains(&call.at());
+        let copies = later.iter().take_while(is_copy).count();
+        // A test may also send the same request several times on purpose.
+        let retries = match usual.longest_streak(&first.name) {
+            0 | 1 => copies,
+            _ if first.is_served() => 0,
+            intended => {
+                let streak = earlier.iter().rev().take_while(is_copy).count() + copies;
+                copies.min(streak.saturating_sub(intended))
+            }
+        };
+        Some(Self {
+            attempts: [&[first], &later[..retries]].concat(),
+            next: later.get(retries).copied(),
+        })
+    }
+
+    fn first(&self) -> &'a Call<'a> {
+        self.attempts[0]
+    }
+
+    fn last(&self) -> &'a Call<'a> {
+        self.attempts[self.attempts.len() - 1]
+    }
+
+    /// An error may have any status, so a usual answer is also one after which the test goes on as
+    /// usual.
+    fn answer(&self, context: &Context<'_>, usual: &Usual<'_>) -> Answer {
+        let (last, case) = (self.last(), context.case);
+        let status = last.exchange.status();
+        let is_polling = self.next.is_some_and(|next| next.is_copy_of(last));
+        let goes_on = usual.steps(&last.name).any(|(call, next)| {
+            let [own, usual] = [self.next, next].map(|next| next.map(|next| &next.name));
+            call.exchange.status() == status && (is_polling || own == usual)
+        });
+        let resumed = self.next.map_or(Duration::MAX, Call::at);
+        let is_rejected = case.failures.iter().any(|failure| failure.at <= resumed);
+        let precedes_fault = last.exchange.reply.is_some_and(|reply| reply.sent_at < context.start);
+        match last.is_served() && (precedes_fault || goes_on && !is_rejected) {
+            true => Answer::Usual,
+            false => Answer::Failure,
+        }
+    }
+
+    /// The last moment before the test does something else.
+    fn end(&self, context: &Context<'_>) -> Duration {
+        let next = self.next.map_or(context.case.period.end, Call::at);
+        next.saturating_sub(REACTION_TIME).max(self.last().at() + REACTION_TIME)
+    }
+
+    /// Whether the test was also waiting for another reply.
+    fn is_concurrent(&self, without_fault: &Calls<'_>) -> bool {
+        let mut others = without_fault.of_test().filter(|call| call.index < self.first().index);
+        others
+            .any(|call| call.exchange.reply.is_some_and(|reply| reply.sent_at > self.first().at()))
+    }
+
+    /// When the test last sent a request that writes. A worker may still be busy with that one.
+    fn start_of_work(&self, without_fault: &Calls<'_>, usual: &Usual<'_>) -> Duration {
+        let writes = |call: &&Call<'_>| {
+            let commits = without_fault.commits_of(call);
+            call.is_commit || commits.iter().any(|commit| !usual.ignored.contains(&commit.name))
+        };
+        without_fault.of_test().rfind(writes).map_or(Duration::ZERO, Call::at)
+    }
+
+    /// These commits of a run in which the test sends nothing after the request.
+    fn writes<'c>(&self, calls: &Calls<'_>, commits: &[&'c Call<'_>]) -> Writes<'c> {
+        let attempts = calls.of_test().filter(|call| call.index >= self.first().index);
+        let own = attempts.flat_map(|attempt| calls.commits_of(attempt));
+        let own = BTreeSet::from_iter(own.map(|commit| commit.index));
+        let commit = |call: &&'c Call<'_>| Commit {
+            name: &call.name,
+            is_of_request: own.contains(&call.index),
+        };
+        Writes { commits: commits.iter().map(commit).collect(), data: None }
+    }
+}

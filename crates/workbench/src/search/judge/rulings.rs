@@ -1,0 +1,136 @@
+//! Rules on every open failure of a test program, and on the effect of a planned fault.
+
+use std::collections::BTreeSet;
+use std::rc::Rc;
+use std::time::Duration;
+
+use super::baselines::Baselines;
+use super::changes::FailedRun;
+use super::effects::{Anomaly, FaultedRun, anomaly};
+use super::experiments::{Experiments, KnownEffect, is_recurrence};
+use super::runs::{Abort, Runs};
+use crate::executor::ExecuteError;
+use crate::plan::Plan;
+use crate::plan::cases::{CaseResult, CaseVerdict, Cause, FailureId, Flaw, Reason, Ruling};
+use crate::plan::service::TestRule;
+use crate::run::CheckedPlan;
+use crate::run::account::Account;
+use crate::run::replay::Replay;
+use crate::run::test_host::CaseFailure;
+use crate::verdict::Conclusion;
+
+/// Whether a run has one planned fault, and a store whose data shows its effect. Under random
+/// faults, only the effect behind a failure is examined.
+pub(super) fn has_visible_effect(plan: &Plan, account: &Account) -> bool {
+    plan.test_rules.contains(&TestRule::EndsEarly)
+        && account.hits().next().is_some()
+        && plan.hosts().iter().any(|host| host.has_state)
+}
+
+/// Adds the rulings to a run. A held test gives the service `recovery` after the faults.
+pub(super) fn add_rulings(
+    plan: &CheckedPlan,
+    run: &mut Conclusion,
+    recovery: Duration,
+    baselines: &Baselines,
+    runs: &mut Runs<'_>,
+) -> Result<(), ExecuteError> {
+    let account = Rc::new(run.facts.account.clone());
+    let replay = Replay::of_recorded_run(plan, &account.test.history, &run.faults)?;
+    let faults = replay.checked().faults();
+    let mut effect = KnownEffect::Unknown;
+    if has_visible_effect(plan, &account) && !faults.is_empty() {
+        let faulted = FaultedRun { plan, account: &account, earlier: &[], faults, recovery };
+        match anomaly(&faulted, baselines, runs) {
+            Ok(found) => effect = KnownEffect::of(found),
+            Err(Abort::Failed(error)) => return Err(error),
+            Err(Abort::Diverged) => {
+                let flaw = Flaw::Diverged.sentence();
+                run.add_doubt(plan, format!("The fault's effect on the data is unknown. {flaw}"));
+            }
+        }
+    }
+    let mut decided = of_failures(&replay, &account, |failed| {
+        Experiments::new(failed, effect.clone(), recovery, baselines, runs).conclude()
+    })?;
+    if let KnownEffect::Anomaly(anomaly) = &effect
+        && !decided.iter().any(|(_, ruling)| matches!(ruling.cause, Some(Cause::Effect(_))))
+    {
+        decided.push(of_unseen(anomaly, &account));
+    }
+    if !decided.is_empty() {
+        run.add_rulings(plan, with_acceptance(plan, decided));
+    }
+    Ok(())
+}
+
+/// Changes the rulings on accepted failures. As in a sweep's rows, what else a request makes a case
+/// report is a consequence of the first failure.
+fn with_acceptance(plan: &Plan, decided: Vec<(CaseResult, Ruling)>) -> Vec<Ruling> {
+    let (options, mut accepted) = (plan.test_options(), BTreeSet::new());
+    let accept = |(mut result, ruling): (CaseResult, Ruling)| {
+        ruling.apply_to(&mut result);
+        let is_traced = matches!(result.cause, Some(Cause::Request(_)));
+        let origin = (result.case.clone(), result.cause.clone());
+        if !(accepted.contains(&origin) || options.accepts(&result, ruling.reason.verdict())) {
+            return ruling;
+        }
+        accepted.extend(is_traced.then_some(origin));
+        Ruling { reason: Reason::Accepted, flaw: None, ..ruling }
+    };
+    decided.into_iter().map(accept).collect()
+}
+
+/// Each open failure with its ruling. Only those that are new get experiments.
+fn of_failures<'a>(
+    replay: &'a Replay,
+    account: &Rc<Account>,
+    mut examine: impl FnMut(FailedRun<'a>) -> Result<Ruling, ExecuteError>,
+) -> Result<Vec<(CaseResult, Ruling)>, ExecuteError> {
+    let cases = account.test.cases.iter();
+    let all = cases.flat_map(|case| case.failures.iter().map(move |failure| (case, failure)));
+    let mut open = Vec::from_iter(all.filter(|(_, failure)| failure.is_open()));
+    // The last try after the recovery says more than the earlier ones.
+    open.sort_by_key(|(_, failure)| failure.is_retried);
+
+    let (mut honest, mut decided) = (BTreeSet::new(), Vec::<(&CaseFailure, Ruling)>::new());
+    for (case, failure) in open {
+        let earlier = decided.iter().find(|(earlier, _)| is_recurrence(earlier, failure));
+        let mut ruling = if let Some((_, earlier)) = earlier {
+            earlier.clone()
+        } else if !failure.result.is_final && failure.is_known_as_honest(&honest) {
+            Ruling::new(failure.id, Reason::FailedRequest)
+        } else {
+            let mut faults = replay.checked().faults().to_vec();
+            faults.retain(|fault| fault.period().start <= failure.at);
+            let (account, case, failure) = (Rc::clone(account), case.clone(), failure.clone());
+            examine(FailedRun { replay: replay.plan(), account, case, failure, faults })?
+        };
+        // One bug leaves wrong data to all later cases.
+        let follows_bug =
+            decided.iter().any(|(_, earlier)| earlier.reason.verdict() == CaseVerdict::Wrong);
+        if follows_bug
+            && ruling.reason == Reason::MaybeLeftovers
+            && ruling.flaw != Some(Flaw::NoRestart)
+        {
+            ruling = Ruling::new(failure.id, Reason::Leftovers);
+        }
+        honest.extend((ruling.reason == Reason::FailedRequest).then(|| failure.honesty()));
+        decided.push((failure, Ruling { failure: failure.id, ..ruling }));
+    }
+    Ok(decided.into_iter().map(|(failure, ruling)| (failure.result.clone(), ruling)).collect())
+}
+
+/// An effect that no assertion has seen becomes one more failure of its execution.
+fn of_unseen(Anomaly { effect, flaw, case }: &Anomaly, account: &Account) -> (CaseResult, Ruling) {
+    let operation = case.completion;
+    let position = account.test.failures().filter(|other| other.id.operation == operation).count();
+    let name = if case.is_shared && !case.has_failed() { CaseResult::WHOLE } else { &case.name };
+    let ruling = Ruling {
+        flaw: flaw.filter(|flaw| *flaw != Flaw::MaybeFixture),
+        cause: Some(Cause::Effect(effect.clone())),
+        unseen_in: Some(name.to_owned()),
+        ..Ruling::new(FailureId { operation, position }, Reason::Effect)
+    };
+    (CaseResult::new(name, Reason::Effect), ruling)
+}
