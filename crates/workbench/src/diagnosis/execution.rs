@@ -1,4 +1,4 @@
-//! The steps of a failed execution of a test program: its start, its end, and the hosts that exited
+//! The steps of an execution of a test program: its start, its end, and the hosts that exited
 //! in between.
 
 use glomers_check::text;
@@ -12,7 +12,8 @@ use crate::trace::HostEvent;
 const MAX_EXITS: usize = 4;
 
 pub(super) fn steps(run: &Recording, call: &Call) -> Vec<Step> {
-    let (Some(request), Some((end, _))) = (run.requests_of(call).next(), &call.completion) else {
+    let (Some(request), Some((end, result))) = (run.requests_of(call).next(), &call.completion)
+    else {
         return Vec::new();
     };
     let step = |at, text| Step::event(at, Some(&request.dest), text).of(Importance::Witness);
@@ -21,7 +22,9 @@ pub(super) fn steps(run: &Recording, call: &Call) -> Vec<Step> {
         (0, vec![step(*end, text!("the check fails"))])
     } else {
         let starts = step(request.sent, text!("the test starts"));
-        (request.sequence(), vec![starts, step(*end, text!("the test fails"))])
+        // A test may pass although a fault has damaged the data.
+        let ends = if result.is_ok() { text!("the test passes") } else { text!("the test fails") };
+        (request.sequence(), vec![starts, step(*end, ends)])
     };
     let exits = run.incidents.iter().filter(|incident| {
         matches!(incident.event, HostEvent::Exited(_))

@@ -84,6 +84,9 @@ pub(crate) struct Context {
     pub(crate) writing_occurrence: Option<usize>,
     /// Whether it belongs to a handshake, or to a fixture that all cases have.
     pub(crate) is_routine: bool,
+    /// Whether its case sleeps, as one does that waits for background work.
+    #[serde(default)]
+    pub(crate) has_sleep: bool,
     /// How long its receiver is silent before the reply, and its sender after it.
     pub(crate) silences: [Duration; 2],
 }
@@ -149,6 +152,8 @@ pub enum TestRule {
     ReadsState(Duration, NodeId),
     /// The run stops at this time, even during an execution.
     EndsAt(Duration),
+    /// This number changes the seeds of the programs, but not those of the network and the faults.
+    Reseeded(u32),
 }
 
 impl TestRule {

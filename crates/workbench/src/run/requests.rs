@@ -79,6 +79,7 @@ impl Entry {
     /// Whether its name begins with these words.
     pub(crate) fn has_name(&self, words: &str) -> bool {
         name::begins_with(&self.name, words)
+            || name::provisional(words).is_some_and(|words| name::begins_with(&self.name, &words))
     }
 
     pub(crate) fn matches(&self, selector: &Selector) -> bool {
@@ -168,6 +169,23 @@ impl Tracker {
             self.latest.pop_first();
         }
         Some(request)
+    }
+}
+
+/// Renames the requests that were sent before the text of their script. Such a request is executed
+/// if the text overtakes it on another connection.
+fn complete_names<'a>(entries: impl Iterator<Item = &'a mut Entry>) {
+    let (mut complete, mut incomplete) = (BTreeMap::new(), Vec::new());
+    for Entry { name, .. } in entries {
+        match name::provisional(name) {
+            Some(provisional) if provisional == *name => incomplete.push(name),
+            provisional => complete.extend(provisional.map(|it| (it, &*name))),
+        }
+    }
+    for name in incomplete {
+        if let Some(known) = complete.get(name) {
+            name.clone_from(known);
+        }
     }
 }
 

@@ -68,7 +68,9 @@ pub(super) fn points(
         let (entry, within) = (&entries[index], enclosing[index].map(&words_of));
         let (words, mut context, mut position) = (words_of(entry), Context::default(), usize::MAX);
         if entry.kind == PointKind::Request {
-            let (count, previous) = connections.entry(entry.connection).or_default();
+            // The connection may have been opened during startup.
+            let earlier = (entry.content.position, String::new());
+            let (count, previous) = connections.entry(entry.connection).or_insert(earlier);
             let previous = std::mem::replace(previous, words.clone());
             let is_commit = is_commit(&words) && causes_sync(entries, index);
             context.after = Some(previous).filter(|it| is_commit && it.contains(' '));
@@ -77,6 +79,7 @@ pub(super) fn points(
         let candidates = cases.iter().filter(|case| case.period.contains(&entry.at));
         let case = candidates.clone().min_by_key(|case| case.is_shared);
         context.case = case.filter(|it| it.is_named() && !it.is_shared).map(|it| it.name.clone());
+        context.has_sleep = case.is_some_and(|case| case.traffic.has_slept);
         let roles = (role(hosts, &entry.src), role(hosts, &entry.dest));
         // Each route has its own code for the error of a write.
         let route = within.clone().filter(|_| !is_sync(entry) && writes.contains(&words));

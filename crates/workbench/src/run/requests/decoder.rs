@@ -31,6 +31,8 @@ const PREPARATION: &str = "preparation";
 pub(crate) struct Content {
     /// A hash of the request with its values, which a retry on another connection has too.
     pub(crate) fingerprint: u64,
+    /// How many earlier writes on its connection have executed something.
+    pub(crate) position: usize,
     /// Whether it executes nothing: it prepares or closes a statement, or is only the beginning of
     /// a request. The reply to the hash of an unknown script has this flag too.
     pub(crate) is_preparation: bool,
@@ -104,12 +106,15 @@ impl Decoder {
                 let content = Content { fingerprint, is_preparation: true, ..Content::default() };
                 return Some((PREPARATION.to_owned(), content));
             }
-            Some(commands) => (command::list(commands), hash(commands)),
+            Some(commands) => (command::list(commands), command::fingerprint(commands)),
             None => (name::of(payload.data, secrets), hash(without_headers(payload.data))),
         };
         let is_indirect = commands.iter().flatten().any(|command| command.is_indirect);
-        let is_recurring = self.has_recurred(payload, fingerprint);
-        Some((name, Content { fingerprint, is_preparation: false, is_indirect, is_recurring }))
+        let (position, is_recurring) = self.record(payload, fingerprint);
+        Some((
+            name,
+            Content { fingerprint, position, is_preparation: false, is_indirect, is_recurring },
+        ))
     }
 
     /// The commands that a write executes, if its protocol is known.
@@ -135,19 +140,20 @@ impl Decoder {
         }
     }
 
-    /// Records a request, and returns [`Content::is_recurring`].
-    fn has_recurred(&mut self, payload: &Payload<'_>, fingerprint: u64) -> bool {
-        let Some((number, _)) = payload.connection else { return false };
-        let position = &mut self.connections.entry(number).or_default().requests;
-        *position += 1;
-        let as_handshake = (*position <= MAX_HANDSHAKE_REQUESTS)
-            .then(|| hash((payload.src.as_str(), payload.dest.as_str(), *position, fingerprint)));
+    /// Returns the position of a request, and whether it is recurring.
+    fn record(&mut self, payload: &Payload<'_>, fingerprint: u64) -> (usize, bool) {
+        let Some((number, _)) = payload.connection else { return (0, false) };
+        let stream = self.connections.entry(number).or_default();
+        let position = stream.requests;
+        stream.requests += 1;
+        let as_handshake = (position < MAX_HANDSHAKE_REQUESTS)
+            .then(|| hash((payload.src.as_str(), payload.dest.as_str(), position, fingerprint)));
         let keys = as_handshake.into_iter().chain([hash((number, fingerprint))]);
         let has_recurred = keys.clone().any(|key| self.seen.contains(&key));
         if self.seen.len() < MAX_ENTRIES {
             self.seen.extend(keys);
         }
-        has_recurred
+        (position, has_recurred)
     }
 }
 

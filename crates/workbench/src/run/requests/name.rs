@@ -64,12 +64,20 @@ pub(crate) fn of(data: &[u8], secrets: &Secrets) -> String {
 
 /// The name of a statement in SQL: its first words, after any comments.
 pub(super) fn of_statement(text: &[u8], secrets: &Secrets) -> String {
-    let text = String::from_utf8_lossy(&text[..text.len().min(2 * HEAD_BYTES)]);
-    let name = of(after_comments(&text).replace(['"', '`'], "").as_bytes(), secrets);
+    let text = after_comments(&String::from_utf8_lossy(text)).replace(['"', '`'], "");
+    let name = of(without_columns(&text).unwrap_or(text).as_bytes(), secrets);
     match name.rsplit_once(' ') {
         Some((target, last)) if last.eq_ignore_ascii_case("set") => target.to_owned(),
         _ => name,
     }
+}
+
+/// A query up to its first table, without its columns: one such as `password` would end its name.
+fn without_columns(text: &str) -> Option<String> {
+    let mut words = text.split('\'').step_by(2).flat_map(str::split_whitespace);
+    let select = words.next().filter(|word| word.eq_ignore_ascii_case("select"))?;
+    let from = words.find(|word| word.eq_ignore_ascii_case("from"))?;
+    Some(format!("{select} {from} {}", words.next()?))
 }
 
 fn after_comments(mut text: &str) -> &str {
@@ -95,6 +103,13 @@ pub(super) fn of_key(key: &[u8]) -> String {
         Vec::from_iter(text.split(':').map(|it| if is_identifier(it) { ANY } else { it }));
     let name = keep_parts(&segments.join(":"), |part| !part.split('_').any(is_number));
     if name.contains(char::is_alphanumeric) { name } else { String::new() }
+}
+
+/// The name that a request has until the texts of its scripts are known, such as `EVAL #98d2`.
+/// `None` if it has no script.
+pub(super) fn provisional(name: &str) -> Option<String> {
+    let parts = name.split("EVAL ").map(|part| &part[part.find('#').unwrap_or(0)..]);
+    name.contains('#').then(|| Vec::from_iter(parts).join("EVAL "))
 }
 
 /// The first word of each command that a name lists.

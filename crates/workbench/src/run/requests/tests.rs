@@ -102,6 +102,8 @@ fn a_statement_of_postgres_has_one_name_however_it_is_sent() {
     assert!(executions[1..].iter().all(|it| it.content.fingerprint == fingerprint));
     assert!(begins(&executions[1], "s7") && !begins(&executions[1], "UPDATE"));
     assert!(begins(&executions[3], "EXECUTE"));
+    let query = postgres(&["QSELECT id, password FROM users WHERE password = 'plum'\0"]);
+    assert_eq!(wire.ask(&query).name, "SELECT … FROM users");
 }
 
 #[test]
@@ -129,15 +131,19 @@ fn a_statement_of_mysql_is_found_by_its_number() {
 #[test]
 fn a_script_has_one_name_on_all_connections() {
     let (mut wire, by_hash) = (Wire::default(), redis(&format!("evalsha|{SCRIPT_SHA}|1|jobs")));
-    wire.send(&by_hash);
+    let mut early = wire.send(&by_hash);
     assert!(wire.reply(b"-NOSCRIPT").is_some_and(|reply| reply.content.is_preparation));
     for request in [
         redis(&format!("EVAL|{SCRIPT}|1|jobs")),
         format!("EVALSHA {SCRIPT_SHA} 1 jobs\r\n").into_bytes(),
-        by_hash,
+        by_hash.clone(),
     ] {
         assert_eq!(wire.reconnect().ask(&request).name, "EVAL LPUSH #e70a");
     }
+    let mut late = wire.ask(&by_hash);
+    assert!(early.has_name(&late.name) && early.content.fingerprint == late.content.fingerprint);
+    complete_names([&mut early, &mut late].into_iter());
+    assert_eq!(early.name, late.name);
     assert_ne!(wire.ask(&redis(&format!("EVAL|{SCRIPT} return 1|0"))).name, "EVAL LPUSH #e70a");
 }
 
@@ -175,6 +181,16 @@ fn retries_outlast_a_handshake_but_not_another_request() {
     assert!(retries.end_at(&Entry { at: 2 * RETRY_WINDOW, ..lost }));
     let lost = (0..100).take_while(|_| !retries.end_at(&retry) && retries.observe(&retry));
     assert_eq!(lost.count(), 10);
+}
+
+#[test]
+fn retries_outlast_the_requests_of_another_thread() {
+    let mut wire = Wire::default();
+    wire.send(&redis("GET|a"));
+    let mut retries = Retries::of(&wire.reconnect().send(&redis("SADD|jobs|1")));
+    wire.connection = 0;
+    retries.observe(&wire.reply(b"ok").expect("it is a reply"));
+    assert!(!retries.end_at(&wire.ask(&redis("GET|b"))));
 }
 
 proptest! {

@@ -14,7 +14,7 @@ const MAX_ITEMS: usize = 4;
 const MAX_VERBS: usize = 6;
 
 /// A statement, a command or a script that a client executes.
-#[derive(Clone, Hash)]
+#[derive(Clone)]
 pub(super) struct Command {
     /// `LPUSH` or `UPDATE accounts`.
     pub(super) verb: String,
@@ -43,12 +43,13 @@ pub(super) enum FrameError {
 
 impl Command {
     pub(super) fn new(verb: impl Into<String>) -> Self {
+        let verb = verb.into();
         Self {
-            verb: verb.into(),
+            fingerprint: hash(&verb),
+            verb,
             key: String::new(),
             is_read: false,
             is_indirect: false,
-            fingerprint: 0,
         }
     }
 
@@ -97,6 +98,11 @@ pub(super) fn join_verbs<'a>(verbs: impl IntoIterator<Item = &'a str>) -> String
         }
     }
     distinct.join("+")
+}
+
+/// The fingerprint of commands that are sent together.
+pub(super) fn fingerprint(commands: &[Command]) -> u64 {
+    commands.iter().fold(0, |all, command| hash((all, command.fingerprint)))
 }
 
 /// These hashes are never stored.

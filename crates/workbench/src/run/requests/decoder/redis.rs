@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use glomers_world::internal::Secrets;
 use sha1::{Digest, Sha1};
 
-use super::command::{Command, FrameError, MAX_REMEMBERED, Output, join_verbs, list};
+use super::command::{
+    Command, FrameError, MAX_REMEMBERED, Output, fingerprint, hash, join_verbs, list,
+};
 use crate::run::requests::name;
 
 /// A name that has writes leaves these commands out. One that is missing only makes a name longer.
@@ -70,7 +72,10 @@ impl Session {
                 return Some(());
             }
             ("EXEC" | "DISCARD", _) => match self.queued.take().filter(|_| verb == "EXEC") {
-                Some(all) => Command::new(format!("MULTI {}", list(&all))).with_values(all),
+                Some(all) => Command {
+                    fingerprint: fingerprint(&all),
+                    ..Command::new(format!("MULTI {}", list(&all)))
+                },
                 None => Command::new(verb),
             },
             ("EVAL" | "EVAL_RO", [text, values @ ..]) => {
@@ -106,7 +111,7 @@ impl Scripts {
             Some(calls) => format!("EVAL {calls} #{tag}"),
             None => format!("EVAL #{tag}"),
         };
-        Command { is_indirect: true, ..Command::new(name) }
+        Command { is_indirect: true, fingerprint: hash(sha), ..Command::new(name) }
     }
 }
 

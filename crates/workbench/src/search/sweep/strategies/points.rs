@@ -104,13 +104,45 @@ fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
     ranked.into_iter().map(|(_, trial)| trial).collect()
 }
 
-/// Whether a lost request stays lost, so that the sender's code for errors runs.
-///
-/// A test's retries of a request to the application are spared, since they take the test to its
-/// assertions. So is a commit, whose retry on a new connection falsely reports success.
+/// Whether a lost request stays lost, so that the sender's error path runs.
 fn loses_retries(survey: &Survey, point: &Point) -> bool {
+    // The retry of a commit on a new connection is a bug, which shows only if it succeeds.
+    if point.kind != PointKind::Request || is_commit(&point.words) {
+        return false;
+    }
+    // A test retries its requests to the application in order to reach its assertions.
     let mut requests = survey.points.iter().filter(|it| it.kind != PointKind::Sync);
-    let is_to_application = point.src.as_str() == TEST
-        && (name::is_route(&point.words) || requests.any(|it| it.src == point.dest));
-    point.kind == PointKind::Request && !is_to_application && !is_commit(&point.words)
+    let is_to_application = name::is_route(&point.words) || requests.any(|it| it.src == point.dest);
+    // A library may redo background work after the case's sleep has ended. No experiment tells that
+    // from lost work, since holding the test also holds the library.
+    point.src.as_str() != TEST || !(is_to_application || point.context.has_sleep)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_retries_of_the_code_under_test_are_lost() {
+        for (src, words, has_sleep, expected) in [
+            ("api", "POST /charges", true, true),
+            ("api", "commit", false, false),
+            (TEST, "POST /orders", false, false),
+            (TEST, "SADD jobs", false, true),
+            (TEST, "SADD jobs", true, false),
+        ] {
+            let point = Point {
+                kind: PointKind::Request,
+                src: src.into(),
+                dest: "server".into(),
+                words: words.to_owned(),
+                occurrences: Vec::new(),
+                is_answered: true,
+                causes_sync: true,
+                after_kill_of: None,
+                context: Context { has_sleep, ..Context::default() },
+            };
+            assert_eq!(loses_retries(&Survey::default(), &point), expected, "{point}");
+        }
+    }
 }
