@@ -79,6 +79,22 @@ fn an_accepted_bug_stops_no_sweep_and_fails_no_kept_test() {
 }
 
 #[test]
+fn an_effect_is_accepted_only_explicitly_and_can_be_kept() {
+    let Some(sandbox) = bank("counts", "deposit", API) else { return };
+    let store = "[host.store]\nstate = \"sh -c 'grep -sn . lines; true'\"";
+    sandbox.write("bank.toml", read(&sandbox, "bank.toml").replace("[host.store]", store));
+    let ended = sweep(&sandbox, 1, "--format junit");
+    ended.expect_code(2).expect_said(&["takes effect twice\"", "repeated   add requests"]);
+    let page = read(&sandbox, "store/sweep.html");
+    assert!(page.contains("href=\"#row-1\"") && page.contains(">repeated</dt>"), "{page}");
+    sandbox.glomers("keep").expect_code(0);
+    sandbox.glomers("accept").expect_said(&["Nothing new", "takes effect twice"]);
+    sandbox.glomers("replay regressions").expect_code(1);
+    sandbox.glomers("accept 1").expect_said(&["effect.writes = [\"add requests\"]"]);
+    sandbox.glomers("replay regressions").expect_code(0);
+}
+
+#[test]
 fn a_known_exit_of_a_server_hides_no_other_exit() {
     let Some(sandbox) = bank("locks", "deposit", API) else { return };
     sandbox.glomers("sweep bank.toml --seeds 0..1 --out results").expect_code(1);

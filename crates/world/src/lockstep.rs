@@ -140,6 +140,8 @@ pub struct Surroundings {
     pub secrets: Secrets,
     /// Further names of machines. A name may have several addresses.
     pub aliases: Vec<(String, Ipv4Addr)>,
+    /// It is added to the seed of each program.
+    pub seed_offset: u64,
 }
 
 /// How a program is started.
@@ -176,7 +178,8 @@ pub(crate) fn start_in_lockstep(
         seed, node_seed, kill_loss, starts_at, clock_offset_ns, limits, interrupt, ..
     } = *launch;
     let Prepared { program: path, log, assertions } = prepare(node, spec, limits)?;
-    let Surroundings { is_refined, neighbors, secrets, aliases } = launch.surroundings.clone();
+    let Surroundings { is_refined, neighbors, secrets, aliases, seed_offset } =
+        launch.surroundings.clone();
     let is_private = launch.machine.is_private();
     // Without the shim's processes, a program gets other ids and random numbers, so the shared
     // machine keeps them. A host's own variables may select another interpreter.
@@ -204,7 +207,7 @@ pub(crate) fn start_in_lockstep(
     .arguments(&spec.arguments)
     .clear_environment()
     .share_cpu()
-    .seed(seed)
+    .seed(seed.wrapping_add(seed_offset))
     .unix_time_ns(unix_time_ns)
     .budget(limits.cpu_time)
     .output_limit(limits.line_bytes + OUTPUT_BEYOND_LINE_BYTES)

@@ -63,6 +63,11 @@ impl Date {
         self.0.as_duration().unsigned_abs()
     }
 
+    /// `None` after the year 2199.
+    pub(crate) fn checked_add(self, time: Duration) -> Option<Self> {
+        Self::from_unix_s((self.unix_time() + time).as_secs().cast_signed()).ok()
+    }
+
     fn from_unix_s(unix_s: i64) -> Result<Self, DateError> {
         let timestamp = Timestamp::from_second(unix_s).ok().filter(|_| RANGE_S.contains(&unix_s));
         timestamp.map(Self).ok_or(DateError)

@@ -161,7 +161,7 @@ fn describe_remaining(rows: &[CaseRow], known: &[Accepted]) -> String {
 }
 
 fn label(row: &CaseRow) -> String {
-    format!("{} ({})", row.name, row.title())
+    format!("{} `{}`", row.name, row.title())
 }
 
 fn refusal(problem: &str) -> CliError {

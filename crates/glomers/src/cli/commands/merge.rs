@@ -83,7 +83,8 @@ impl MergeArguments {
         let workload = header.as_ref().map_or("", Header::workload);
         let roster = header.as_ref().map(|it| it.roster.clone()).unwrap_or_default();
         let mut summary = Summary::of_sweep(workload, &seeds, &report, roster, 0);
-        summary.details += &notes;
+        // The results of earlier versions don't show which entries they have matched.
+        summary.details.extend(current.map(|_| notes));
         let argv = current.map(|header| header.argv.as_slice());
         summary.details.extend(argv.map(|argv| replay_commands(&report, argv)));
         summary.add_page(&report, header.iter().flat_map(|it| it.grids.clone()).collect(), argv);

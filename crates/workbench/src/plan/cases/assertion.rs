@@ -22,15 +22,15 @@ pub(crate) struct Assertion {
     /// `Some` if other seeds have shown that parts of the text vary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) learned: Option<Template>,
-    /// Equal for the failures of one run that a loop in a case has reported from one position.
+    /// The index of its attempt among all attempts of all cases in its run. Only sweeps set it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) series: Option<usize>,
+    pub(crate) attempt: Option<usize>,
 }
 
 impl Assertion {
     /// `directory` is that of the cluster file.
     pub(crate) fn new(text: &str, directory: &Path) -> Self {
-        Self { text: with_relative_paths(text, directory), learned: None, series: None }
+        Self { text: with_relative_paths(text, directory), learned: None, attempt: None }
     }
 
     /// Its first source position, such as `pay_test.go:20:`.

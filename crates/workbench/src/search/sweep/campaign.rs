@@ -216,7 +216,8 @@ impl Campaign {
         let probe = (!self.subject().failed_runs.is_empty()).then(|| (PROBE.to_owned(), left_out));
         let strategies = STRATEGIES.iter().map(entry).chain(probe).collect();
         let cases = self.setup.survey().map(|survey| survey.cases.clone()).unwrap_or_default();
-        Roster { strategies, cases, state_file: self.subject().state_file.clone() }
+        let reads_state = self.setup.base.hosts().iter().any(|host| host.has_state);
+        Roster { strategies, cases, reads_state, state_file: self.subject().state_file.clone() }
     }
 
     /// The tables of the planned runs, without results.

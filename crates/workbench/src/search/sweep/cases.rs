@@ -25,6 +25,8 @@ pub struct CaseTable {
     pub tallies: Vec<CaseTally>,
     /// Their numbers count from 1.
     pub rows: Vec<CaseRow>,
+    #[serde(default)]
+    reads_state: bool,
 }
 
 /// One case in all seeds.
@@ -39,8 +41,8 @@ pub struct CaseTally {
 /// The failures of a judged run, and the cases that have survived a fault, each result once.
 pub(super) fn of(account: &Account) -> Vec<CaseResult> {
     let mut results = Vec::new();
-    for case in &account.test.cases {
-        results.extend(failures(case, results.len()));
+    for (attempt, case) in account.test.cases.iter().enumerate() {
+        results.extend(case.failures.iter().map(|failure| stored(&failure.result, attempt)));
     }
     results.extend_from_slice(&account.test.unseen);
     let executions = account.test.cases.chunk_by(|one, next| one.execution == next.execution);
@@ -56,23 +58,14 @@ pub(super) fn of(account: &Account) -> Vec<CaseResult> {
     results
 }
 
-/// The failures of one attempt. Only those that count keep their whole message. The numbers of
-/// their series begin at `offset`.
-fn failures(case: &CaseRun, offset: usize) -> Vec<CaseResult> {
-    let results = case.failures.iter().map(|failure| &failure.result);
-    let positions = Vec::from_iter(results.clone().map(|it| it.assertion.as_ref()?.position()));
-    let stored = |(result, position): (&CaseResult, &Option<&str>)| {
-        let first = positions.iter().position(|it| it.is_some() && it == position);
-        let series = first.map(|index| offset + index);
-        let is_shown = result.counts() && !result.message.is_empty();
-        let assertion = result.assertion.clone().filter(|_| is_shown);
-        let assertion = assertion.map(|assertion| Assertion { series, ..assertion });
-        match result.reason {
-            Reason::Overlap => CaseResult::of_overlap(),
-            _ => CaseResult { assertion, ..result.clone() },
-        }
-    };
-    results.zip(&positions).map(stored).collect()
+/// A failure as a sweep stores it. Only one that counts keeps its whole message.
+fn stored(result: &CaseResult, attempt: usize) -> CaseResult {
+    if result.reason == Reason::Overlap {
+        return CaseResult::of_overlap();
+    }
+    let assertion = result.assertion.clone().filter(|_| result.counts());
+    let assertion = assertion.map(|assertion| Assertion { attempt: Some(attempt), ..assertion });
+    CaseResult { assertion, ..result.clone() }
 }
 
 /// The cases of one execution that have passed, although a fault has met their own traffic. Where
@@ -134,7 +127,7 @@ impl CaseTable {
                 tallies[index].seeds[verdict as usize] += 1;
             }
         }
-        Self { tallies, rows: rows::of(results) }
+        Self { tallies, rows: rows::of(results), reads_state: roster.reads_state }
     }
 
     /// A table with one line for each row, if there are any. Text from programs is escaped.
@@ -162,10 +155,11 @@ impl CaseTable {
         }
         if all.worst()?.validity() == Validity::Valid
             && all.seeds[CaseVerdict::Survived as usize] == 0
+            && !self.reads_state
         {
             text += "No case survived a fault, so this shows little more than that errors are \
                 reported, and that the service recovers. To test what a fault leaves behind, \
-                retry requests in the test, or add a `check`.\n";
+                give the store a `state`, retry requests in the test, or add a `check`.\n";
         }
         Some(text + "\n")
     }

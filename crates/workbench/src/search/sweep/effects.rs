@@ -21,6 +21,9 @@ pub struct Roster {
     /// The cases of a test program.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) cases: Vec<String>,
+    /// Whether a host has the key `state`.
+    #[serde(default)]
+    pub(super) reads_state: bool,
 }
 
 /// What the strategies of a sweep have done.

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::plan::cases::{Assertion, CaseResult, Template};
 use crate::similarity::pattern;
-use crate::text::{bounded, joined};
+use crate::text::bounded;
 use crate::verdict::Conclusion;
 use crate::verdict::decision::decide;
 use crate::verdict::facts::{Check, End, Part, Policy};
@@ -40,7 +40,9 @@ impl Problem {
         } else {
             // Exits with one status may differ only in the last line that they quote.
             let mut lines = finding.sentence.lines();
-            let text = joined(lines.next().into_iter().chain(lines.next_back()), "\n");
+            let first = lines.next()?;
+            let last = lines.next_back().filter(|last| !first.contains(last.trim()));
+            let text = [first, last.unwrap_or_default()].join("\n");
             Assertion::new(&text, Path::new("")).literal().without_numbers()
         };
         Some(Self { server: Some(server), ..Self::new(vec![kind.to_owned()], &finding.sentence) })

@@ -6,15 +6,19 @@ use std::time::Duration;
 use crate::executor::ExecuteError;
 use crate::plan::Plan;
 use crate::plan::cases::{Assertion, CaseResult, Template};
+use crate::plan::service::TestRule;
+use crate::run::CheckedPlan;
 use crate::run::nemeses::script;
-use crate::run::replay::Replay;
-use crate::run::{CheckedPlan, PlanError};
 use crate::verdict::Conclusion;
 
-/// How much longer a planned fault lasts in each rerun, so that the times in a message vary too.
-/// The last reruns are for a failure that needs the original length. A constant message takes only
-/// the first.
-const EXTENSIONS_MS: [u64; 4] = [1_100, 2_300, 0, 0];
+/// A constant message takes one rerun, and most others take two.
+const MAX_RERUNS: u32 = 4;
+/// How many of them give a planned fault a whole new seed. A failure may need the timing of its
+/// own run, so the others keep that.
+const NEW_SEEDS: u32 = 2;
+/// These steps make the durations and the times in a message vary too.
+const FAULT_STEP: Duration = Duration::from_millis(1_100);
+const DATE_STEP: Duration = Duration::from_secs(61);
 
 /// One failure, and its messages in the reruns so far.
 struct Comparison<'a> {
@@ -27,16 +31,19 @@ struct Comparison<'a> {
 pub(super) fn learn_templates(
     results: &mut Vec<CaseResult>,
     plan: &CheckedPlan,
-    run: &Conclusion,
     execute: &dyn Fn(CheckedPlan) -> Result<Conclusion, ExecuteError>,
 ) -> Result<(), ExecuteError> {
     let mut open = Vec::from_iter(results.iter_mut().filter_map(Comparison::new));
-    for (offset, extension_ms) in (1..).zip(EXTENSIONS_MS) {
+    let is_planned = plan.load.is_planned && plan.nemesis.is_empty();
+    for number in 1..=MAX_RERUNS {
         if open.is_empty() {
             break;
         }
-        let same_faults = with_same_faults(plan, run, Duration::from_millis(extension_ms))?;
-        let rerun = execute(same_faults.with_seed(plan.seed.wrapping_add(offset)))?;
+        let varied = match is_planned && number <= NEW_SEEDS {
+            true => with_new_seed(plan, number),
+            false => with_reseeded_programs(plan, number),
+        };
+        let rerun = execute(CheckedPlan::new(varied)?)?;
         open.iter_mut().for_each(|comparison| comparison.add(&rerun));
         open.retain(|comparison| !comparison.is_settled());
     }
@@ -45,26 +52,25 @@ pub(super) fn learn_templates(
     Ok(())
 }
 
-/// A plan whose faults are those of the run, whatever its seed.
-fn with_same_faults(
-    plan: &CheckedPlan,
-    run: &Conclusion,
-    extension: Duration,
-) -> Result<CheckedPlan, PlanError> {
-    if !plan.load.is_planned || !plan.nemesis.is_empty() {
-        let replay = Replay::of_recorded_run(plan, &run.facts.account.test.history, &run.faults)?;
-        return Ok(replay.checked().clone());
+/// The planned fault, which lasts a little longer, under another seed.
+fn with_new_seed(original: &CheckedPlan, number: u32) -> Plan {
+    let mut plan =
+        Plan { seed: original.seed.wrapping_add(number.into()), ..Plan::clone(original) };
+    let mut faults = original.faults().to_vec();
+    if let Some(lasts) = faults.iter_mut().rev().find_map(|fault| fault.lasts.as_mut()) {
+        *lasts += number * FAULT_STEP;
+        plan.time_limit += number * FAULT_STEP;
+        plan.nemesis_script = Some(script::write(&faults));
     }
-    let mut faults = plan.faults().to_vec();
-    let Some(lasts) = faults.iter_mut().rev().find_map(|fault| fault.lasts.as_mut()) else {
-        return Ok(plan.clone());
-    };
-    *lasts += extension;
-    CheckedPlan::new(Plan {
-        nemesis_script: Some(script::write(&faults)),
-        time_limit: plan.time_limit + extension,
-        ..Plan::clone(plan)
-    })
+    plan
+}
+
+/// The same faults and latencies, at a later time of day.
+fn with_reseeded_programs(original: &Plan, number: u32) -> Plan {
+    let date = original.date.unwrap_or_default().checked_add(number * DATE_STEP);
+    let mut plan = Plan { date: date.or(original.date), ..original.clone() };
+    plan.test_rules.insert(TestRule::Reseeded(number));
+    plan
 }
 
 impl<'a> Comparison<'a> {

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use self::grouping::{Identity, Occurrence};
 pub(super) use self::text::{describe, overview};
 use super::SeedResult;
-use crate::plan::cases::{CaseResult, CaseVerdict, Cause, Effect, Reason};
+use crate::plan::cases::{CaseResult, CaseVerdict, Cause, Effect, Reason, Template};
 use crate::plan::cluster_file::accepted::{Accepted, Tracing};
 
 /// A cause of failures that is wrong or needs review.
@@ -36,6 +36,9 @@ pub struct CaseRow {
     pub cases: Vec<String>,
     /// The whole message in its first seed. Empty if no assertion has seen the effect.
     pub message: String,
+    /// What that message is in any seed.
+    #[serde(default)]
+    template: Option<Template>,
     /// One example of each further message.
     #[serde(default)]
     pub other_messages: Vec<String>,
@@ -72,6 +75,7 @@ fn of_servers(results: &[SeedResult]) -> impl Iterator<Item = CaseRow> {
                 other_writes: Vec::new(),
                 cases: Vec::new(),
                 message: problem.sentence.clone(),
+                template: None,
                 other_messages: Vec::new(),
                 fault: result.variation.clone(),
                 reason: String::new(),
@@ -115,6 +119,7 @@ impl CaseRow {
             other_writes: writes.into_iter().map(str::to_owned).collect(),
             cases: distinct(all.iter().map(|it| it.result.case.clone())),
             message: if has_details { &seed.sentence } else { result.text() }.to_owned(),
+            template: Some(all[0].template.clone()),
             other_messages: others.map(|it| it.result.text().to_owned()).collect(),
             fault: seed.variation.clone(),
             reason: result.explanation()

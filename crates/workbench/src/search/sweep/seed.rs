@@ -87,7 +87,7 @@ impl Seed {
             let needs_power = powered.is_some_and(|run| run.conclusion.validity == Validity::Valid);
             result.hint = self.hint(&plan, needs_power).or(result.hint);
             let rerun = |plan| Ok(control(plan)?.conclusion);
-            learn_templates(&mut result.cases, &plan, &conclusion, &rerun)?;
+            learn_templates(&mut result.cases, &plan, &rerun)?;
         }
         Ok((SeedResult { behaviour: behavior, ..result }, Run { plan, conclusion, record }))
     }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::plan::cases::{CaseResult, Cause, Extent, Template};
+use crate::plan::cases::{Assertion, CaseResult, CaseVerdict, Cause, Extent, Template};
 use crate::plan::service::stable_hash;
 use crate::search::sweep::SeedResult;
 
@@ -21,6 +21,14 @@ pub(super) struct Occurrence<'a> {
     pub(super) result: &'a CaseResult,
     /// The most general one that any seed has learned for its message.
     pub(super) template: Template,
+}
+
+/// The failures of one attempt of a case that have the same verdict.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Attempt {
+    seed: u64,
+    index: usize,
+    verdict: CaseVerdict,
 }
 
 impl Identity {
@@ -57,7 +65,8 @@ impl Identity {
 pub(super) fn group(results: &[SeedResult]) -> BTreeMap<Identity, Vec<Occurrence<'_>>> {
     let all = occurrences(results);
     let mut identities = identities(&all);
-    join_series(&all, &mut identities);
+    join_loops(&all, &mut identities);
+    join_consequences(&all, &mut identities);
     let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for (identity, occurrence) in identities.into_iter().zip(all) {
         groups.entry(identity).or_default().push(occurrence);
@@ -97,18 +106,48 @@ fn identities(all: &[Occurrence<'_>]) -> Vec<Identity> {
 
 /// An assertion in a loop has a message for each input. Messages that it has reported together get
 /// the least of their identities.
-fn join_series(all: &[Occurrence<'_>], identities: &mut [Identity]) {
+fn join_loops(all: &[Occurrence<'_>], identities: &mut [Identity]) {
     let mut firsts = BTreeMap::new();
-    for (index, Occurrence { seed, result, .. }) in all.iter().enumerate() {
-        let series = result.assertion.as_ref().and_then(|assertion| assertion.series);
-        if series.is_none() || !matches!(identities[index], Identity::Assertion(_)) {
-            continue;
+    for (index, attempt) in attempts(all, identities) {
+        if let Some(position) = all[index].result.assertion.as_ref().and_then(Assertion::position) {
+            let first = *firsts.entry((attempt, position)).or_insert(index);
+            match identities[first] < identities[index] {
+                true => join(identities, index, first),
+                false => join(identities, first, index),
+            }
         }
-        let first = *firsts.entry((seed.seed, series, result.reason.verdict())).or_insert(index);
-        let (one, other) = (&identities[first], &identities[index]);
-        if one != other {
-            let (kept, replaced) = (one.min(other).clone(), one.max(other).clone());
-            identities.iter_mut().filter(|it| **it == replaced).for_each(|it| it.clone_from(&kept));
+    }
+}
+
+/// A message that is never the first of its attempt joins the row of the message that it follows.
+fn join_consequences(all: &[Occurrence<'_>], identities: &mut [Identity]) {
+    let attempts = attempts(all, identities);
+    let mut firsts = BTreeMap::new();
+    for &(index, attempt) in &attempts {
+        firsts.entry(attempt).or_insert(index);
+    }
+    let independent = BTreeSet::from_iter(firsts.values().map(|&it| identities[it].clone()));
+    for (index, attempt) in attempts {
+        if !independent.contains(&identities[index]) {
+            join(identities, index, firsts[&attempt]);
         }
+    }
+}
+
+/// The index and the attempt of each failure that has no known cause.
+fn attempts(all: &[Occurrence<'_>], identities: &[Identity]) -> Vec<(usize, Attempt)> {
+    let untraced = (0..all.len()).filter(|&it| matches!(identities[it], Identity::Assertion(_)));
+    let attempt = |Occurrence { seed, result, .. }: &Occurrence<'_>| {
+        let index = result.assertion.as_ref()?.attempt?;
+        Some(Attempt { seed: seed.seed, index, verdict: result.reason.verdict() })
+    };
+    untraced.filter_map(|index| Some((index, attempt(&all[index])?))).collect()
+}
+
+/// Gives all failures with the identity at index `from` the one at index `to`.
+fn join(identities: &mut [Identity], from: usize, to: usize) {
+    if identities[from] != identities[to] {
+        let (old, new) = (identities[from].clone(), identities[to].clone());
+        identities.iter_mut().filter(|it| **it == old).for_each(|it| it.clone_from(&new));
     }
 }

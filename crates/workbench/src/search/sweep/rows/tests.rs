@@ -40,7 +40,7 @@ fn an_effect_is_one_row_across_cases_and_messages() {
       POST /transfer is half done
       committed  debit
       missing    credit (2 times)
-      also       audit is missing or repeated in other seeds
+      also       missing or repeated in other seeds: audit
       fault      1 things
       case       pay and refund
       message    got 90
@@ -67,15 +67,24 @@ fn a_template_applies_to_its_case_in_all_seeds() {
     assert_eq!(grouped(&seeds([vec![same], vec![learned], vec![other]])), [vec![0, 1], vec![2]]);
 }
 
+/// The failures of one attempt, each with its line and its message.
+fn attempt(messages: &str) -> Vec<CaseResult> {
+    let mut all =
+        Vec::from_iter(messages.split(", ").map(|it| failure("pay", &format!("a.go:{it}"))));
+    all.iter_mut().flat_map(|it| &mut it.assertion).for_each(|it| it.attempt = Some(0));
+    all
+}
+
 #[test]
 fn the_messages_that_a_loop_reports_together_are_one_row() {
-    let in_loop = |messages: &[&str]| {
-        let mut all = Vec::from_iter(messages.iter().map(|message| failure("pay", message)));
-        all.iter_mut().flat_map(|it| &mut it.assertion).for_each(|it| it.series = Some(0));
-        all
-    };
-    let results = seeds([&["c"][..], &["b", "c"], &["a", "b"], &["d"]].map(in_loop));
+    let results = seeds(["1: c", "1: b, 1: c", "1: a, 1: b", "1: d"].map(attempt));
     assert_eq!(grouped(&results), [vec![0, 1, 2], vec![3]]);
+}
+
+#[test]
+fn a_later_message_has_a_row_only_if_it_also_comes_first() {
+    let results = seeds(["1: b, 2: a", "2: a"].map(attempt));
+    assert_eq!([1, 2].map(|count| grouped(&results[..count]).len()), [1, 2]);
 }
 
 #[test]

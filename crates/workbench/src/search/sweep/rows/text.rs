@@ -36,7 +36,7 @@ pub(in crate::search::sweep) fn overview(rows: &[CaseRow]) -> String {
     let mut text = "  row  name    result  cause\n".to_owned();
     for (number, row) in (1..).zip(rows) {
         let start = format!("{number:5}  {}  {:6}  ", row.name, row.verdict.name());
-        let title = without_middle(&escape(&row.title()), COLUMNS - start.len());
+        let title = row.title_within(COLUMNS - start.len());
         let _ = writeln!(text, "{start}{title}");
     }
     text + "\n"
@@ -48,13 +48,25 @@ impl CaseRow {
         self.effect().map_or_else(|| joined(self.message.split_whitespace(), " "), Effect::headline)
     }
 
-    /// Its effect, or else the start of its message with its first case.
+    /// Its cause in one short line. Text from programs is escaped.
     pub fn title(&self) -> String {
-        let title = match (self.effect(), self.cases.first(), self.entries.first()) {
-            (None, Some(case), Some(entry)) => format!("{case}: {}", entry.title()),
-            _ => self.headline(),
+        self.title_within(CONTEXT_CHARS)
+    }
+
+    fn title_within(&self, limit_chars: usize) -> String {
+        let (None, Some(template)) = (self.effect(), &self.template) else {
+            return without_middle(&escape(&self.headline()), limit_chars);
         };
-        without_middle(&title, CONTEXT_CHARS)
+        let lines = Vec::from_iter(template.as_str().lines().map(escape));
+        let message = lines.join(" ");
+        let with_case = format!("{message} (in {})", escape(&list(&self.cases, 1)));
+        if with_case.chars().count() <= limit_chars {
+            with_case
+        } else if lines.len() > 1 && message.chars().count() > limit_chars {
+            message.chars().take(limit_chars - 1).chain(['…']).collect()
+        } else {
+            without_middle(&message, limit_chars)
+        }
     }
 
     /// The writes of its effect, each with a label that says what became of it.
@@ -64,9 +76,10 @@ impl CaseRow {
             1 => (equal[0].outcome.name(), equal[0].name.clone()),
             times => (equal[0].outcome.name(), format!("{} ({times} times)", equal[0].name)),
         });
-        let others = self.other_writes.iter();
-        let others =
-            others.map(|it| ("also", format!("{it} is missing or repeated in other seeds")));
+        let others = self.other_writes.first().map(|_| {
+            let names = list(&self.other_writes, self.other_writes.len());
+            ("also", format!("missing or repeated in other seeds: {names}"))
+        });
         writes.chain(others).collect()
     }
 
