@@ -11,8 +11,10 @@ use crate::run::CheckedPlan;
 use crate::run::nemeses::script;
 use crate::verdict::Conclusion;
 
-/// A constant message takes one rerun, and most others take two.
-const MAX_RERUNS: u32 = 4;
+/// A constant message takes one rerun, and most others take two. The rest are for a failure that
+/// needs luck. Runs with random faults are much longer than planned ones.
+const MAX_PLANNED_RERUNS: u32 = 8;
+const MAX_RANDOM_RERUNS: u32 = 4;
 /// How many of them give a planned fault a whole new seed. A failure may need the timing of its
 /// own run, so the others keep that.
 const NEW_SEEDS: u32 = 2;
@@ -35,7 +37,8 @@ pub(super) fn learn_templates(
 ) -> Result<(), ExecuteError> {
     let mut open = Vec::from_iter(results.iter_mut().filter_map(Comparison::new));
     let is_planned = plan.load.is_planned && plan.nemesis.is_empty();
-    for number in 1..=MAX_RERUNS {
+    let max_reruns = if is_planned { MAX_PLANNED_RERUNS } else { MAX_RANDOM_RERUNS };
+    for number in 1..=max_reruns {
         if open.is_empty() {
             break;
         }
