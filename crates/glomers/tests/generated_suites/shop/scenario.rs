@@ -116,7 +116,7 @@ impl Scenario {
             },
             acceptance: (seed % 3 == 1).then(|| Acceptance {
                 is_by_name: choices.one_in(2, "by name"),
-                new_bug: choose_new_bug(choices, &operations),
+                new_bug: choose_new_bug(choices, &operations, seed.is_multiple_of(2)),
             }),
             operations,
         };
@@ -239,8 +239,9 @@ fn choose_operations(choices: Choices, mut designs: Vec<Design>) -> Vec<Operatio
 }
 
 /// A bug in the correct operation, or a bug with a different effect in an accepted one.
-fn choose_new_bug(choices: Choices, operations: &[Operation]) -> Operation {
-    let old = choices.pick("changed operation", operations);
+fn choose_new_bug(choices: Choices, operations: &[Operation], is_in_accepted: bool) -> Operation {
+    let old = operations.iter().find(|operation| operation.design.is_bug() == is_in_accepted);
+    let old = *old.expect("each scenario has a bug and a look-alike");
     let mut bugs = Design::BUGS.to_vec();
     bugs.retain(|bug| !bug.effects().iter().any(|effect| old.design.effects().contains(effect)));
     Operation { design: choices.pick("new bug", &bugs), ..old }
