@@ -77,6 +77,36 @@ fn the_databases_of_the_guide_serve_their_clients() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL, Redis and MariaDB"]
+fn the_states_of_the_guide_tell_a_harmless_retry_from_a_doubled_write() {
+    const SQL: [&str; 3] = [
+        "'create table seen as select 1 as n, current_timestamp(6) as t; \
+         create table paid (n int)'",
+        "'update seen set n = 2, t = current_timestamp(6)'",
+        "'insert into paid values (1)'",
+    ];
+    const REDIS: [&str; 3] = ["hset seen n 1", "hset seen n 2", "rpush paid 1"];
+    for (heading, server, client, commands) in [
+        ("PostgreSQL", "initdb", "psql -h db -U app app -c", SQL),
+        ("Redis", "redis-server", "redis-cli -e -h redis", REDIS),
+        ("MariaDB", "mariadbd", "mariadb -h db -u app -papp app -e", SQL),
+    ] {
+        if !has_virtual_time() || !is_installed(server, "--version") {
+            continue;
+        }
+        let [setup, set, add] = commands.map(|command| format!("{client} {command}"));
+        let sandbox = Sandbox::new();
+        sandbox.write("test.sh", format!("{set} || {set}\n{add} || {add}\n"));
+        let test = format!("[test]\nsetup = {setup:?}\nrun = 'sh {{here}}/test.sh'");
+        sandbox.write("db.toml", format!("version = 4{}{test}", listing(heading)));
+        let ended = sandbox.glomers("sweep db.toml --strategy points --seeds 0..2 --concurrency 1");
+        ended
+            .expect_code(2)
+            .expect_said(&["paid takes effect twice", "1 valid, 0 invalid, 1 unknown"]);
+    }
+}
+
+#[test]
 #[ignore = "needs Redis, Go and Python"]
 fn the_runners_of_the_guide_run_one_case_for_a_fault() {
     const PYTHON: &str = "import socket\ndef test_idle(): pass\ndef test_ping():

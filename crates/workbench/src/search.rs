@@ -9,6 +9,7 @@
 //! - [`inevitable`]: the moment at which a run's failure became inevitable;
 //! - [`run_experiment`]: a failed run with one change, to test its cause.
 
+mod bypass;
 pub mod exhaustive;
 pub(crate) mod experiment;
 pub mod inevitable;

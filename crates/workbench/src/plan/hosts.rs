@@ -20,8 +20,8 @@ pub(crate) struct PlannedHost {
     /// The name of a server's role. Empty for other hosts.
     pub(crate) role: String,
     pub(crate) is_volatile: bool,
-/// Whether its role has the key `state`.
-pub(crate) has_state: bool,
+    /// Whether its role has the key `state`.
+    pub(crate) has_state: bool,
 }
 
 /// A key `operator.NAME` of a cluster file, and the hosts of its role.
@@ -51,7 +51,8 @@ impl PlannedHost {
             kind: Kind::Node,
             faults: Faults::All,
             role: String::new(),
-            is_volatile: false, has_state: false,
+            is_volatile: false,
+            has_state: false,
         }
     }
 
@@ -113,7 +114,7 @@ impl Plan {
                 .and_then(|it| Some(it.servers.first()?.name.clone()))
                 .unwrap_or_default(),
             is_volatile: role(index).is_some_and(|role| role.is_volatile),
-has_state: role(index).is_some_and(|role| role.tasks.contains_key(STATE)),
+            has_state: role(index).is_some_and(|role| role.tasks.contains_key(STATE)),
         });
         match self.host_kind() {
             HostKind::Program => self.nodes.iter().map(PlannedHost::node).collect(),

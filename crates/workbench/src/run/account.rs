@@ -8,9 +8,9 @@ use glomers_protocol::NodeId;
 use glomers_world::internal::data_files::{DiscardedFile, RecoveredFile};
 use serde::{Deserialize, Serialize};
 
-use super::cluster::Snapshot;
 use super::requests::{Entry, Exchange};
 use super::test_host::TestRecord;
+use crate::plan::cases::Flaw;
 use crate::plan::episodes::Outcome;
 
 /// A start has failed if the host exits with an error within this time.
@@ -67,6 +67,19 @@ pub struct Account {
 
 /// The log of each host that is a process, and its length before the run.
 pub(crate) type Logs = Vec<(NodeId, PathBuf, u64)>;
+
+/// The hash of one line of a store's data.
+pub(crate) type Record = u64;
+
+/// The data of one store at one time.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Snapshot {
+    pub(crate) host: NodeId,
+    /// As planned, counted from the first operation.
+    pub(crate) at: Duration,
+    /// Sorted.
+    pub(crate) records: Result<Vec<Record>, Flaw>,
+}
 
 /// What a supervised host has done with its own files.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

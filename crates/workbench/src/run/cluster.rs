@@ -33,7 +33,6 @@ use self::host::{Host, Membership, State};
 pub use self::machines::LINK_FAULTS;
 use self::membership::Changes;
 pub(super) use self::snapshots::SnapshotReader;
-pub(crate) use self::snapshots::{Record, Snapshot};
 use self::startup::Startups;
 use super::account::{Logs, Restart};
 use super::servers::{Servers, require_own_directory};

@@ -41,8 +41,9 @@ pub(super) struct TestHost {
     contact: Rc<RefCell<Contact>>,
     digest: Rc<RefCell<TrafficDigest>>,
     restraint: Restraint,
-    /// The cases in the launcher's replies, until their executions complete.
-    reports: Rc<RefCell<VecDeque<SuiteReport>>>,
+    /// The cases in the launcher's replies, each with the time at which it was sent, until their
+    /// executions complete.
+    reports: Rc<RefCell<VecDeque<(SuiteReport, Time)>>>,
     rules: BTreeSet<TestRule>,
     /// `None` if the plan judges each execution as a whole.
     options: Option<TestOptions>,
@@ -84,11 +85,14 @@ impl TestHost {
             record: TestRecord::default(),
         };
         host.contact.borrow_mut().has_cases = plan.has_cases();
-        let reports = Rc::clone(&host.reports);
-        world.watch(move |message| {
-            if message.end == MessageEnd::Delivered && *message.src == name {
+        let (reports, mut in_flight) = (Rc::clone(&host.reports), BTreeMap::new());
+        world.watch(move |message| match message.end {
+            _ if *message.src != name => {}
+            MessageEnd::Sent => drop(in_flight.insert(message.message, message.time)),
+            MessageEnd::Delivered => {
                 let reply = serde_json::from_str(message.body).unwrap_or_default();
-                reports.borrow_mut().push_back(reply);
+                let sent_at = in_flight.remove(&message.message).unwrap_or(message.time);
+                reports.borrow_mut().push_back((reply, sent_at));
             }
         });
         Some(host)
@@ -150,7 +154,8 @@ impl TestHost {
     }
 
     fn add_cases(&mut self, completion: &mut Operation, execution: Execution, now: Time) {
-        let report = &self.reports.borrow_mut().pop_front().unwrap_or_default();
+        let reply = self.reports.borrow_mut().pop_front();
+        let (ref report, reported_at) = reply.unwrap_or((SuiteReport::default(), now));
         let Some(options) = &self.options else { return };
         let restraint = &self.restraint;
         let traffic = ExecutionTraffic {
@@ -163,7 +168,8 @@ impl TestHost {
             is_concurrent: !self.open.is_empty() || self.origin + execution.start < self.ended_at,
             calm_since: self.healed_at.map(|at| at.max(restraint.released_at())),
         };
-        let ended = EndedExecution { execution, completion, report, traffic, restraint, now };
+        let ended =
+            EndedExecution { execution, completion, report, reported_at, traffic, restraint, now };
         let mut cases = ended.cases();
         let follows_failure = self.record.cases.iter().any(CaseRun::has_failed);
         let mut results = Vec::new();

@@ -7,7 +7,8 @@
 //! - `rulings`: decides each failure of a test program, with the help of all that follows;
 //! - `effects`: what the fault did to the data; `baselines`: the test without faults;
 //! - `reasoning`: the experiments that a failure needs, and what they prove;
-//! - `changes`: the plan of each experiment; `experiments`: checks their validity; `runs`: runs them.
+//! - `changes`: the plan of each experiment; `experiments`: checks their validity; `runs`: runs
+//!   them.
 //!
 //! `controls` and `reasoning` are pure functions of what the runs show.
 
@@ -132,10 +133,14 @@ fn judge_clash<T>(
     execute: Execute<'_, T>,
 ) -> Result<Judged<T>, ExecuteError> {
     let is_allowed = may_clash(&run.plan, &run.conclusion);
-    if is_allowed && policy.may_replace {
+    if policy.may_replace && (is_allowed || run.conclusion.facts.account.hits().next().is_some()) {
         let alone = execute(CheckedPlan::new(policy::without_overlap(&run.plan))?)?;
-        let replacement = Some(Replacement::NoOverlap(run.conclusion.sentence));
-        return Ok(Judged { replacement, ..judge(alone, policy, execute)? });
+        let alone = judge(alone, policy, execute)?;
+        // The clash must not hide what the faults do.
+        if is_allowed || alone.run.conclusion.validity != Validity::Valid {
+            let replacement = Some(Replacement::NoOverlap(run.conclusion.sentence));
+            return Ok(Judged { replacement, ..alone });
+        }
     }
     let reason = if is_allowed { Reason::Accepted } else { Reason::Overlap };
     let failures = run.conclusion.facts.account.test.failures();

@@ -109,7 +109,7 @@ fn compare(scenario: &Scenario, sweep: &Sweep, bugs: &[Operation]) -> Result<(),
     for bug in bugs {
         let own: Vec<_>;
         (own, rest) = rest.into_iter().partition(|row| is_about(scenario, row, bug));
-        mismatches.extend(compare_bug(bug, &own));
+        mismatches.extend(compare_bug(scenario, bug, &own));
     }
     for row in rest {
         let named = scenario.operations.iter().find(|operation| is_about(scenario, row, operation));
@@ -131,8 +131,10 @@ fn is_about(scenario: &Scenario, row: &Row, operation: &Operation) -> bool {
     }
 }
 
-fn compare_bug(bug: &Operation, rows: &[&Row]) -> Option<Mismatch> {
+fn compare_bug(scenario: &Scenario, bug: &Operation, rows: &[&Row]) -> Option<Mismatch> {
     let design = bug.design;
+    // A library that ignores an error has the same traffic as a fixture that does.
+    let is_provable = !(scenario.is_library() && design == Design::SwallowedError);
     let is_expected = |effect: &str| design.effects().contains(&effect);
     match rows {
         [] => Some(Mismatch::NoRow(design)),
@@ -140,7 +142,9 @@ fn compare_bug(bug: &Operation, rows: &[&Row]) -> Option<Mismatch> {
         [row] if !row.effect.as_deref().is_some_and(is_expected) => {
             Some(Mismatch::OtherEffect(design))
         }
-        [row] if bug.is_asserted && !row.is_wrong => Some(Mismatch::SeenBugNeedsReview(design)),
+        [row] if bug.is_asserted && is_provable && !row.is_wrong => {
+            Some(Mismatch::SeenBugNeedsReview(design))
+        }
         [row] if !bug.is_asserted && row.is_wrong => Some(Mismatch::UnseenBugIsWrong(design)),
         [_] => None,
     }

@@ -65,7 +65,7 @@ impl Effect {
     pub(crate) fn headline(&self) -> String {
         let predicate = match (self.extent, self.is_acknowledged) {
             (Extent::None, true) => "is acknowledged, but has no effect",
-            (Extent::None, false) => "never takes effect",
+            (Extent::None, false) => "is missing after the recovery",
             (Extent::Part, true) => "is acknowledged, but half done",
             (Extent::Part, false) => "is half done",
             (Extent::Twice, _) => "takes effect twice",

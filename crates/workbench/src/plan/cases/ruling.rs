@@ -8,8 +8,9 @@ use super::{CaseResult, CaseVerdict, Cause};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Reason {
-    #[serde(alias = "transient")]
-Arrival,
+    Arrival,
+    /// Only stored runs have it, in place of `Arrival`. Their replays must keep its name.
+    Transient,
     Lasting,
     Stuck,
     NeedsRestart,
@@ -17,9 +18,12 @@ Arrival,
     Race,
     MustPass,
     Effect,
-Open,
-#[serde(alias = "answer-during-fault", alias = "in-vain", alias = "continued")]
-Undecided,
+    Open,
+    #[serde(rename = "answer-during-fault")]
+    Undecided,
+    /// Only stored runs have it, in place of `Undecided`.
+    InVain,
+    Continued,
     Hangs,
     MaybeLeftovers,
     TimeSensitive,
@@ -46,11 +50,11 @@ impl Reason {
     fn meaning(self) -> (CaseVerdict, &'static str) {
         use CaseVerdict::{Accepted, Interrupted, Review, Survived, Wrong};
         match self {
-            Self::Arrival => (
+            Self::Arrival | Self::Transient => (
                 Wrong,
                 "The case passes if the request never arrives, but fails if it has taken effect.",
-),
-Self::Lasting => {
+            ),
+            Self::Lasting => {
                 (Wrong, "The case gets this result even if it asks after the recovery.")
             }
             Self::Stuck => (Wrong, "Its requests keep failing, even long after the fault."),
@@ -63,13 +67,22 @@ Self::Lasting => {
             Self::Open => {
                 (Review, "No failed request explains this. A sweep examines such failures.")
             }
-            Self::Effect => (Review, "Without the fault, each of these writes happens once."),
-            Self::Undecided => (
+            Self::Effect => (
+                Review,
+                "The commits differ from those without the fault. No assertion proves that this \
+                 does harm.",
+            ),
+            Self::Undecided | Self::InVain => (
                 Review,
                 "No experiment decides whether that is an honest error, a wrong answer or lost \
                  work.",
             ),
-Self::Hangs => {
+            Self::Continued => (
+                Review,
+                "The case went on after a failed request, and failed later. Does the test or a \
+                 library ignore that error?",
+            ),
+            Self::Hangs => {
                 (Review, "The test still waited long after the fault. Is a timeout missing?")
             }
             Self::MaybeLeftovers => (
@@ -111,7 +124,14 @@ pub(crate) enum Flaw {
     Diverged,
     Missed,
     Disturbed,
-    NoRestart, StateFailed, StateTooLarge, StateConstant, StateDisturbs, TooManyWrites, MaybeFixture }
+    NoRestart,
+    StateFailed,
+    StateTooLarge,
+    StateConstant,
+    StateDisturbs,
+    TooManyWrites,
+    MaybeFixture,
+}
 
 impl Flaw {
     pub(crate) fn sentence(self) -> &'static str {
@@ -125,12 +145,12 @@ impl Flaw {
                 "A restart would show whether a server is stuck, but one is `volatile`, or its \
                  `faults` allow no kill."
             }
-            Self::StateFailed => "This is only a suspicion, because the command `state` has failed.",
+            Self::StateFailed => "This is only a suspicion, because `state` has failed or waited.",
             Self::StateTooLarge => {
                 "This is only a suspicion, because `state` prints over 50,000 lines or 16 MiB."
             }
             Self::StateConstant => {
-                "This is only a suspicion, because `state` prints the same whatever the test writes."
+                "This is only a suspicion, because `state` shows none of the test's writes."
             }
             Self::StateDisturbs => "This is only a suspicion, because `state` has changed the run.",
             Self::TooManyWrites => {

@@ -1,7 +1,7 @@
 //! Reads the data of stores with their key `state`, at the times that a plan lists.
 //!
-//! A host's launcher runs the command, and logs only a hash of each line. Computing takes no virtual
-//! time, so the other hosts notice nothing.
+//! A host's launcher runs the command, and logs only a hash of each line. Computing takes no
+//! virtual time, so the other hosts notice nothing.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -19,19 +19,8 @@ use crate::plan::Plan;
 use crate::plan::cases::Flaw;
 use crate::plan::cluster_file::definition::{STATE, STATE_TOO_LARGE};
 use crate::plan::service::TestRule;
-
-/// The hash of one line of a store's data.
-pub(crate) type Record = u64;
-
-/// The data of one store at one time.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Snapshot {
-    pub(crate) host: NodeId,
-    /// As planned, counted from the first operation.
-    pub(crate) at: Duration,
-    /// Sorted.
-    pub(crate) records: Result<Vec<Record>, Flaw>,
-}
+use crate::run::account::Snapshot;
+use crate::run::requests::MIN_WAIT;
 
 /// Takes the snapshots of a run. It omits those of a host that is down or paused.
 #[derive(Default)]
@@ -97,7 +86,9 @@ impl SnapshotReader {
             match cluster.servers().task_result(&host, STATE) {
                 Some(result) => {
                     snapshot.records.iter_mut().for_each(|records| records.sort_unstable());
-                    let failure = result.err().map(|_| Flaw::StateFailed);
+                    // It may wait for a sync in progress. After that, it would show later commits.
+                    let is_late = world.now() > self.origin + snapshot.at + 2 * MIN_WAIT;
+                    let failure = (result.is_err() || is_late).then_some(Flaw::StateFailed);
                     let records = snapshot.records.and_then(|all| failure.map_or(Ok(all), Err));
                     self.done.push(Snapshot { records, ..snapshot });
                 }

@@ -3,15 +3,18 @@
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Status {
     Refusal,
+    /// A final status of HTTP/1.
     Http([u8; 3]),
+    /// It may be an error, or a mere frame that precedes the answer, as in gRPC.
     Other,
 }
 
 impl Status {
     pub(super) fn of(reply: &[u8]) -> Self {
-        match is_refusal(without_progress(reply)) {
-            true => Self::Refusal,
-            false => http_status(reply).copied().map_or(Self::Other, Self::Http),
+        match http_status(reply) {
+            _ if is_refusal(without_progress(reply)) => Self::Refusal,
+            None | Some([b'1', ..]) => Self::Other,
+            Some(status) => Self::Http(*status),
         }
     }
 }

@@ -26,6 +26,8 @@ pub(super) struct EndedExecution<'a> {
     pub(super) execution: Execution,
     pub(super) completion: &'a Operation,
     pub(super) report: &'a SuiteReport,
+    /// When the launcher sent it. The client may notice it a little later.
+    pub(super) reported_at: Time,
     pub(super) traffic: ExecutionTraffic<'a>,
     pub(super) restraint: &'a Restraint,
     pub(super) now: Time,
@@ -200,7 +202,7 @@ impl EndedExecution<'_> {
     /// reported its end at once.
     fn time(&self, us: u64) -> Time {
         let before_end = Duration::from_micros(self.report.elapsed_us.saturating_sub(us));
-        self.traffic.contact.nearest_event(self.restraint.before(self.now, before_end))
+        self.traffic.contact.nearest_event(self.restraint.before(self.reported_at, before_end))
     }
 }
 

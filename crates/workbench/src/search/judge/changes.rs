@@ -135,6 +135,13 @@ impl FailedRun<'_> {
         Some(self.change(sent, &faults, []))
     }
 
+    /// Besides, the test gets no answer from this time on.
+    pub(super) fn never_arrived_and_cut_off(&self, at: Duration) -> Option<Change> {
+        let mut change = self.never_arrived()?;
+        change.plan.test_rules.extend([TestRule::CutOff(at), self.timeout()]);
+        Some(Change { at: change.at.min(at), ..change })
+    }
+
     /// No server has a fault, but the test loses the request where an earlier case's trouble began,
     /// or the next one.
     pub(super) fn only_interrupted(&self, trouble: &CaseRun, has_arrived: bool) -> Option<Change> {

@@ -21,7 +21,6 @@ use std::time::Duration;
 use glomers_protocol::NodeId;
 use glomers_world::Limits;
 
-pub(super) use self::calls::is_fixture;
 use self::calls::{Call, Calls};
 use self::data::{Data, snapshot_times};
 use super::baselines::{Baseline, Baselines};
@@ -47,6 +46,8 @@ pub(super) struct Anomaly {
     pub(super) effect: Effect,
     /// Why it can't make a case wrong.
     pub(super) flaw: Option<Flaw>,
+    /// Whether it is harmless if the case has only reported an error.
+    pub(super) needs_symptom: bool,
     /// The case that has met the fault.
     pub(super) case: CaseRun,
 }
@@ -116,6 +117,12 @@ impl Context<'_> {
         Calls::new(&account.exchanges, &self.baseline.parts, &self.stores)
     }
 
+    /// When the service has had its time after the faults and the case.
+    fn recovered_at(&self) -> Duration {
+        let ends = self.run.faults.iter().map(|fault| fault.period().end);
+        ends.fold(self.case.period.end, Duration::max) + self.run.recovery
+    }
+
     /// The plan without what follows the case's execution.
     fn with_fault(&self) -> Plan {
         let mut plan = Plan { fail_fast: false, ..self.run.plan.clone() };
@@ -154,7 +161,10 @@ impl Context<'_> {
         plan.cpu_limit = Some(cpu_limit + CPU_PER_SNAPSHOT * times.len() as u32);
         plan.test_rules.extend(times.into_iter().map(|(at, host)| TestRule::ReadsState(at, host)));
         let replay = runs.execute(plan)?;
+        let at_end = replay.snapshots.iter().filter(|snapshot| Some(snapshot.at) == end);
+        let lacks_end = end.is_some() && at_end.count() < self.stores.len();
         let data = match Data::new(commits, &replay.snapshots) {
+            Ok(_) if lacks_end => return Ok(Err(Flaw::StateFailed)),
             Ok(_) if !commits.iter().all(|commit| commit.recurs_in(&replay)) => {
                 return Ok(Err(Flaw::StateDisturbs));
             }
@@ -170,7 +180,7 @@ impl Context<'_> {
     }
 
     fn anomaly(&self, effect: Effect, flaw: Option<Flaw>) -> Anomaly {
-        Anomaly { effect, flaw, case: self.case.clone() }
+        Anomaly { effect, flaw, needs_symptom: false, case: self.case.clone() }
     }
 }
 
@@ -180,4 +190,11 @@ fn ending_at(mut plan: Plan, end: Duration) -> Plan {
     plan.test_rules.retain(|rule| !matches!(rule, TestRule::EndsEarly | TestRule::EndsAt(_)));
     plan.test_rules.insert(TestRule::EndsAt(end));
     Plan { time_limit: plan.time_limit.max(end), ..plan }
+}
+
+/// The plan in which the test stands still from `start` on.
+fn held(plan: Plan, start: Duration, end: Duration) -> Plan {
+    let mut plan = ending_at(plan, end);
+    plan.test_rules.insert(TestRule::Held(start, plan.time_limit));
+    plan
 }

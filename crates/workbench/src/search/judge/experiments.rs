@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::baselines::Baselines;
 use super::changes::FailedRun;
-use super::effects::{Anomaly, FaultedRun, anomaly, is_fixture};
+use super::effects::{Anomaly, FaultedRun, anomaly};
 use super::reasoning::{ControlRuns, Disturbance, Experiment, Reaction, Situation, decide};
 use super::runs::{Abort, Change, Runs};
 use crate::executor::ExecuteError;
@@ -17,6 +17,7 @@ use crate::plan::service::TestRule;
 use crate::run::account::Account;
 use crate::run::nemeses::{Fault, KILL};
 use crate::run::test_host::{CaseFailure, CaseRun, TEARDOWN};
+use crate::search::bypass::bypassed_stores;
 use crate::similarity::{pattern, signature};
 use crate::workloads::test_program::completion::Requests;
 
@@ -80,7 +81,7 @@ impl ControlRuns for Experiments<'_, '_> {
             is_repeated: self.failed.is_repeated(),
             is_fixture: in_flight.is_some_and(|request| {
                 !replay.nodes.contains(&request.src)
-                    && is_fixture(&account.exchanges, &request.dest)
+                    && bypassed_stores(&replay.hosts(), &account.exchanges).contains(&request.dest)
             }),
             has_failed_request: failure.traffic.requests != Requests::Answered,
             may_be_honest: failure.may_be_honest(),
@@ -117,7 +118,7 @@ impl ControlRuns for Experiments<'_, '_> {
             Experiment::WithoutFaults => Some(failed.with_faults(0)),
             Experiment::HeldAndCutOff => failed.held(self.recovery, true),
             Experiment::OnlyHeld => failed.only_held(self.recovery),
-            Experiment::OnlyDelayed => failed.only_delayed(),
+            Experiment::OnlyDelayed => return self.only_delayed(),
             Experiment::Held => return self.held(),
             Experiment::NeverArrived => return self.never_arrived(),
             Experiment::CutOff => return self.cut_off(),
@@ -159,13 +160,15 @@ impl<'a, 'r> Experiments<'a, 'r> {
 
     /// A failure that may be a symptom of an anomaly belongs to that anomaly's row.
     fn with_cause(&mut self, reason: Reason) -> Result<Ruling, Abort> {
-        use Reason::{Arrival, Lasting, MaybeLeftovers, NoMessage, TimeSensitive, Undecided};
+        use Reason::{
+            Arrival, Continued, Lasting, MaybeLeftovers, NoMessage, TimeSensitive, Undecided,
+        };
         let is_wrong = reason.verdict() == CaseVerdict::Wrong;
         let mut ruling = Ruling::new(self.failed.failure.id, reason);
         ruling.flaw = self.flaw.filter(|_| reason.verdict() == CaseVerdict::Review);
         let may_be_symptom = matches!(
             reason,
-            Arrival | Lasting | Undecided | MaybeLeftovers | TimeSensitive | NoMessage
+            Arrival | Lasting | Undecided | Continued | MaybeLeftovers | TimeSensitive | NoMessage
         );
         if may_be_symptom
             && ruling.flaw != Some(Flaw::NoRestart)
@@ -272,16 +275,44 @@ impl<'a, 'r> Experiments<'a, 'r> {
         if !account.hits().any(|fault| fault.start == account.ready + held_at) {
             return Ok(self.reject(Flaw::Missed));
         }
-        // A case that checks the data after an error still reports that error.
         let case = self.counterpart(&account);
-        let is_honest = |failure: &CaseFailure| failure.result.reason == Reason::FailedRequest;
         let reaction = self.compare(case);
-        let has_only_error = reaction == Reaction::Gone
-            || reaction == Reaction::Different
-                && case.is_some_and(|case| case.failures.iter().all(is_honest));
-        let is_proven =
-            has_only_error && self.anomaly()?.is_some_and(|anomaly| anomaly.flaw.is_none());
-        Ok(if is_proven { Reaction::Passes } else { reaction })
+        // A case that checks the data after an error still reports that error.
+        let holds = matches!(reaction, Reaction::Gone | Reaction::Different)
+            && self.anomaly()?.is_some_and(|anomaly| anomaly.flaw.is_none())
+            && (reaction == Reaction::Gone || self.reports_only_error(case)?);
+        Ok(if holds { Reaction::Passes } else { reaction })
+    }
+
+    /// Whether the failures of a case whose request has never arrived need no later answer.
+    fn reports_only_error(&mut self, case: Option<&CaseRun>) -> Result<bool, Abort> {
+        let failed_at = case.and_then(|case| case.traffic.failed_at());
+        let change = failed_at.and_then(|at| self.failed.never_arrived_and_cut_off(at));
+        let Some((case, change)) = case.zip(change) else { return Ok(false) };
+        let account = self.run(change)?;
+        let others = self.counterpart(&account).map_or(&[][..], |other| &other.failures);
+        Ok(case
+            .failures
+            .iter()
+            .all(|own| others.iter().any(|other| likeness(own, other) == Reaction::Same)))
+    }
+
+    /// In a loop, the delay may fail the same assertion for another input.
+    fn only_delayed(&mut self) -> Result<Reaction, Abort> {
+        let Some(change) = self.failed.only_delayed() else { return Ok(Reaction::Impossible) };
+        let account = self.run(change)?;
+        let (case, own) = (self.counterpart(&account), position(&self.failed.failure));
+        let mut failures = case.into_iter().flat_map(|case| &case.failures);
+        Ok(match self.compare(case) {
+            // A timeout of the test's own may have the message of a wrong answer.
+            _ if case.is_some_and(|case| case.traffic.failed_at().is_some()) => Reaction::Different,
+            Reaction::Different | Reaction::Gone
+                if own.is_some() && failures.any(|other| position(other) == own) =>
+            {
+                Reaction::Similar
+            }
+            reaction => reaction,
+        })
     }
 
     fn only_interrupted(&mut self, has_arrived: bool) -> Result<Reaction, Abort> {
@@ -390,6 +421,10 @@ fn find<'a>(account: &'a Account, execution: usize, own: &CaseRun) -> Option<&'a
     let worst = cases.clone().max_by_key(|case| case.has_failed());
     let same = cases.rfind(|case| case.name == own.name && case.occurrence <= own.occurrence);
     same.or(worst.filter(|worst| !own.is_named() || !worst.has_failed()))
+}
+
+fn position(failure: &CaseFailure) -> Option<&str> {
+    failure.result.assertion.as_ref()?.position()
 }
 
 /// `Same`, `Similar` or `Different`.

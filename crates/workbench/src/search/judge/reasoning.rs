@@ -100,7 +100,8 @@ pub(super) trait ControlRuns {
 
     fn reaction(&mut self, experiment: Experiment) -> Result<Reaction, Self::Error>;
 
-    /// What the data proves about the case: a repeated write, or an acknowledged one that is missing.
+    /// What the data proves about the case: a repeated write, or an acknowledged one that is
+    /// missing.
     fn effect(&mut self) -> Result<Option<Extent>, Self::Error>;
 }
 
@@ -167,14 +168,14 @@ fn under_faults<R: ControlRuns>(case: Situation, runs: &mut R) -> Result<Reason,
     let doubt = match case {
         Situation { hangs: true, .. } => Reason::Hangs,
         Situation { lacks_message: true, .. } => Reason::NoMessage,
-        Situation { follows_trouble: true, has_failed_request: false, .. } => {
-            Reason::MaybeLeftovers
-        }
+        Situation { has_failed_request: true, .. } => Reason::Continued,
+        Situation { follows_trouble: true, .. } => Reason::MaybeLeftovers,
         _ => Reason::Undecided,
     };
     if case.disturbance == Disturbance::Stall && !case.has_failed_request {
         // Holding the test would also prevent a race.
-        let may_be_late = case.has_slept && runs.reaction(Held)? == Passes;
+        let may_be_late =
+            case.has_slept && runs.reaction(Held)? == Passes || fails_if_delayed(runs)?;
         return Ok(if may_be_late { Reason::TimeSensitive } else { Reason::Race });
     }
     // This precedes any wait, in which a doubled count might expire.
@@ -186,7 +187,8 @@ fn under_faults<R: ControlRuns>(case: Situation, runs: &mut R) -> Result<Reason,
         // A case that was not waiting for anything may merely have avoided a wrong answer.
         return Ok(match case {
             _ if case.has_polled || case.is_refused || case.hangs => Reason::Late,
-            Situation { has_failed_request: false, .. } => delayed_or(Reason::Undecided, runs)?,
+            _ if fails_if_delayed(runs)? => Reason::Delayed,
+            Situation { has_failed_request: false, .. } => Reason::Undecided,
             _ => match runs.reaction(NeverArrived)? {
                 Passes => Reason::Arrival,
                 Same => Reason::Late,
@@ -195,7 +197,7 @@ fn under_faults<R: ControlRuns>(case: Situation, runs: &mut R) -> Result<Reason,
         });
     }
     if matches!(runs.reaction(OnlyHeld)?, Same | Similar) {
-        return delayed_or(Reason::TimeSensitive, runs);
+        return Ok(if fails_if_delayed(runs)? { Reason::Delayed } else { Reason::TimeSensitive });
     }
     Ok(if !matches!(held, Same | Similar) {
         doubt
@@ -213,8 +215,8 @@ fn under_faults<R: ControlRuns>(case: Situation, runs: &mut R) -> Result<Reason,
     })
 }
 
-fn delayed_or<R: ControlRuns>(doubt: Reason, runs: &mut R) -> Result<Reason, R::Error> {
-    Ok(if matches!(runs.reaction(OnlyDelayed)?, Same | Similar) { Reason::Delayed } else { doubt })
+fn fails_if_delayed<R: ControlRuns>(runs: &mut R) -> Result<bool, R::Error> {
+    Ok(matches!(runs.reaction(OnlyDelayed)?, Same | Similar))
 }
 
 #[cfg(test)]

@@ -54,6 +54,7 @@ pub(super) fn add_rulings(
         Experiments::new(failed, effect.clone(), recovery, baselines, runs).conclude()
     })?;
     if let KnownEffect::Anomaly(anomaly) = &effect
+        && !anomaly.needs_symptom
         && !decided.iter().any(|(_, ruling)| matches!(ruling.cause, Some(Cause::Effect(_))))
     {
         decided.push(of_unseen(anomaly, &account));
@@ -122,7 +123,10 @@ fn of_failures<'a>(
 }
 
 /// An effect that no assertion has seen becomes one more failure of its execution.
-fn of_unseen(Anomaly { effect, flaw, case }: &Anomaly, account: &Account) -> (CaseResult, Ruling) {
+fn of_unseen(
+    Anomaly { effect, flaw, case, .. }: &Anomaly,
+    account: &Account,
+) -> (CaseResult, Ruling) {
     let operation = case.completion;
     let position = account.test.failures().filter(|other| other.id.operation == operation).count();
     let name = if case.is_shared && !case.has_failed() { CaseResult::WHOLE } else { &case.name };

@@ -27,8 +27,8 @@ pub struct ServiceResult {
     pub(super) no_overlap: Option<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     caps: Vec<String>,
-#[serde(skip_serializing_if = "Vec::is_empty")]
-blind_spots: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    blind_spots: Vec<String>,
     /// In the results of earlier versions, what its failure needs or why its fault was not tried.
     pub(super) note: Option<String>,
 }
@@ -56,7 +56,8 @@ impl ServiceResult {
         Self {
             size,
             no_overlap: survey.no_overlap.clone(),
-            caps: survey.caps.clone(), blind_spots: survey.blind_spots.clone(),
+            caps: survey.caps.clone(),
+            blind_spots: survey.blind_spots.clone(),
             ..Self::default()
         }
     }
@@ -88,7 +89,8 @@ pub struct PlanCoverage<'a> {
     random_seeds: u64,
     overlapping_seeds: u64,
     no_overlap: Option<&'a str>,
-    caps: &'a [String], blind_spots: &'a [String],
+    caps: &'a [String],
+    blind_spots: &'a [String],
 }
 
 impl<'a> PlanCoverage<'a> {
@@ -152,7 +154,7 @@ impl<'a> PlanCoverage<'a> {
             ("no-overlap", self.no_overlap.map_or(Value::Nil, Value::from)),
             ("caps", Value::Vector(self.caps.iter().map(Value::string).collect())),
             ("not-judged", Value::Vector(self.blind_spots.iter().map(Value::string).collect())),
-("not-reached", Value::Vector(self.not_reached.values().map(Value::string).collect())),
+            ("not-reached", Value::Vector(self.not_reached.values().map(Value::string).collect())),
         ])
     }
 }
@@ -189,7 +191,7 @@ impl fmt::Display for PlanCoverage<'_> {
         }
         self.caps.iter().try_for_each(|cap| row("cap", cap))?;
         self.blind_spots.iter().try_for_each(|data| row("not judged", data))?;
-match self.left() {
+        match self.left() {
             0 => Ok(()),
             left => row(
                 "left",

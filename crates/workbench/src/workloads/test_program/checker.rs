@@ -215,8 +215,7 @@ impl Executions {
                 self.violations.push(failed);
             }
             CaseVerdict::Review if self.undecided.is_empty() => {
-                self.undecided =
-                    vec![failed.finding("The"), Finding::remark(evidence(result), [])];
+                self.undecided = vec![failed.finding("The"), Finding::remark(evidence(result), [])];
             }
             CaseVerdict::Accepted | CaseVerdict::Interrupted
                 if self.allowed.len() < MAX_ALLOWED_FAILURES =>
@@ -288,7 +287,8 @@ impl Failed {
 /// What the judge has found out about a failure.
 fn evidence(result: &CaseResult) -> String {
     let Some(Cause::Effect(effect)) = &result.cause else { return result.explanation() };
-    let writes = effect.writes.iter().map(|write| format!("{} {}", write.outcome.name(), write.name));
+    let writes =
+        effect.writes.iter().map(|write| format!("{} {}", write.outcome.name(), write.name));
     format!("{}: {}. {}", effect.headline(), joined(writes, "; "), result.explanation())
 }
 

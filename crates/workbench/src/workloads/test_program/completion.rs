@@ -49,7 +49,7 @@ pub(crate) fn is_retried(completion: &Operation) -> bool {
 /// The entry that lists the failures of an execution.
 pub(crate) fn failures_entry(failures: &[CaseResult]) -> (Name, Value) {
     let row = |CaseResult { case, message, reason, flaw, cause, .. }: &CaseResult| {
-let cause = cause.as_ref().map(|cause| serde_json::json!(cause).to_string());
+        let cause = cause.as_ref().map(|cause| serde_json::json!(cause).to_string());
         let (reason, flaw) = (serde_json::json!(reason), serde_json::json!(flaw));
         let texts = [
             ("case", &**case),
@@ -72,7 +72,7 @@ pub(super) fn failures(completion: &Operation) -> Option<Vec<CaseResult>> {
         let text = |key| row.get(key)?.as_str();
         Some(CaseResult {
             flaw: text("flaw").and_then(variant),
-cause: text("cause").and_then(|json| serde_json::from_str(json).ok()),
+            cause: text("cause").and_then(|json| serde_json::from_str(json).ok()),
             message: text("message")?.to_owned(),
             is_final: completion.get("final?").is_some(),
             ..CaseResult::new(text("case")?, variant::<Reason>(text("ground")?)?)
@@ -94,7 +94,7 @@ pub fn with_rulings<'a>(entry: &'a Operation, rulings: &[Ruling]) -> Cow<'a, Ope
             None => results.extend(ruling.unseen()),
         }
     }
-let mut entry = entry.clone();
+    let mut entry = entry.clone();
     entry.extra.retain(|(key, _)| key != FAILURES);
     entry.extra.push(failures_entry(&results));
     Cow::Owned(entry)

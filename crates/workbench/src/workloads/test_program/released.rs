@@ -57,7 +57,7 @@ pub(super) fn of(completion: &Operation, circumstances: Circumstances) -> Reason
     } else if is_allowed {
         if is_run { Reason::Open } else { Reason::MustPass }
     } else if is_during_faults && requests == Requests::SomeFailed && is(TestRule::Fragile) {
-        Reason::Undecided
+        Reason::Continued
     } else if follows_failure {
         Reason::MaybeLeftovers
     } else {
@@ -67,7 +67,7 @@ pub(super) fn of(completion: &Operation, circumstances: Circumstances) -> Reason
 
 #[cfg(test)]
 mod tests {
-    use super::Reason::{Undecided, FailedRequest, MaybeLeftovers, MustPass, Open};
+    use super::Reason::{Continued, FailedRequest, MaybeLeftovers, MustPass, Open};
     use super::Requests::{Answered, LastFailed, SomeFailed};
     use super::*;
 
@@ -78,7 +78,7 @@ mod tests {
             ("lenient?", LastFailed, FailedRequest),
             ("lenient? timeout", LastFailed, MustPass),
             ("lenient?", SomeFailed, MustPass),
-            ("lenient? fragile?", SomeFailed, Undecided),
+            ("lenient? fragile?", SomeFailed, Continued),
             ("lenient? fragile? active", Answered, MustPass),
             ("allow-failure?", LastFailed, FailedRequest),
             ("allow-failure?", SomeFailed, FailedRequest),

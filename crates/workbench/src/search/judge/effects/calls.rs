@@ -12,6 +12,10 @@ use crate::run::nemeses::REACTION_TIME;
 use crate::run::requests::{Entry, Exchange, MIN_WAIT, Status};
 use crate::search::judge::baselines::FixedParts;
 
+/// Each read of a clock advances it, so a snapshot takes a few microseconds. MariaDB shows a commit
+/// as soon as it arrives.
+const SNAPSHOT_LEAD: Duration = Duration::from_micros(100);
+
 /// In the order in which they were sent.
 pub(super) struct Calls<'a>(Vec<Call<'a>>);
 
@@ -47,11 +51,15 @@ impl<'a> Calls<'a> {
     }
 
     /// The commits that a request's receiver makes before it replies, itself or through the hosts
-    /// that it calls. Without a reply, all later ones count.
+    /// that it calls. Without a sure end, all count until the test's next request.
     pub(super) fn commits_of(&self, call: &Call<'_>) -> Vec<&Call<'a>> {
-        let end = call.exchange.reply.map_or(Duration::MAX, |reply| reply.sent_at);
+        let following = &self.0[call.index + 1..];
+        let end = match call.exchange.reply.filter(|reply| reply.status != Status::Other) {
+            Some(reply) => reply.sent_at,
+            None => following.iter().find(|next| next.is_of_test()).map_or(Duration::MAX, Call::at),
+        };
         let (mut hosts, mut commits) = (vec![&call.request().dest], Vec::new());
-        for later in self.0.iter().skip(call.index + 1).take_while(|later| later.at() <= end) {
+        for later in following.iter().take_while(|later| later.at() <= end) {
             let Entry { src, dest, .. } = later.request();
             if hosts.contains(&src) {
                 hosts.extend((!hosts.contains(&dest)).then_some(dest));
@@ -87,7 +95,7 @@ impl<'a> Call<'a> {
         let Exchange { arrived_at, synced_at, reply, .. } = *self.exchange;
         let start = arrived_at.unwrap_or(self.at());
         let end = reply.map_or(synced_at.unwrap_or(start) + MIN_WAIT, |reply| reply.sent_at);
-        start.saturating_sub(REACTION_TIME)..=end + REACTION_TIME
+        start.saturating_sub(SNAPSHOT_LEAD)..=end + REACTION_TIME
     }
 
     /// Whether a replay has it at the same times.
@@ -116,20 +124,4 @@ impl<'a> Counts<'a> {
     pub(super) fn get(&self, name: &str) -> usize {
         self.0.get(name).copied().unwrap_or_default()
     }
-}
-
-/// Whether the test reaches a store through an application, so that its own requests to that store
-/// only prepare and inspect the data.
-pub(in crate::search::judge) fn is_fixture(exchanges: &[Exchange], store: &NodeId) -> bool {
-    let mut applications = Vec::new();
-    for Exchange { request: Entry { src, dest, .. }, .. } in exchanges {
-        let is_of_application = applications.contains(&src);
-        if dest == store && is_of_application {
-            return true;
-        }
-        let is_reached = is_of_application || src.as_str() == TEST;
-        applications
-            .extend((is_reached && dest != store && !applications.contains(&dest)).then_some(dest));
-    }
-    false
 }

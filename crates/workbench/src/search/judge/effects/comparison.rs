@@ -43,14 +43,8 @@ pub(super) struct Comparison<'a> {
 impl<'a> Comparison<'a> {
     /// `None` if the request took effect once, or not at all after a failure.
     pub(super) fn effect(&self) -> Option<Effect> {
-        let (expected, actual) = (&self.expected, &self.actual);
         let mut writes = self.committed();
-        let has_remains = (0..actual.commits.len()).any(|position| {
-            let Commit { name, is_of_request } = actual.commits[position];
-            is_of_request
-                && expected.positions(name).any(|position| expected.has_changed(position))
-                && actual.any_version(position, |data, key| !data.is_restored(key))
-        });
+        let has_remains = (0..self.actual.commits.len()).any(|position| self.remains(position));
         if self.answer == Answer::Usual || self.answer == Answer::Failure && has_remains {
             writes.extend(self.missing().map(|name| Write::new(name, WriteOutcome::Missing)));
         }
@@ -73,8 +67,21 @@ impl<'a> Comparison<'a> {
         Some(Effect { operation, extent, is_acknowledged, writes })
     }
 
-    /// Whether the request's own commits differ. Otherwise the fault has hit a worker, whose job may
-    /// be from any earlier request.
+    /// Whether a commit has done some of the request's usual work, which nothing has undone. After
+    /// a reconnection, the statements of a transaction may be commits of their own.
+    fn remains(&self, position: usize) -> bool {
+        let (expected, actual) = (&self.expected, &self.actual);
+        let Commit { name, is_of_request } = actual.commits[position];
+        let has_usual_name = expected.positions(name).any(|other| expected.has_changed(other));
+        let is_usual_result = |key: &Key| expected.data.iter().any(|usual| usual.net(key) > 0);
+        is_of_request
+            && actual.any_version(position, |data, key| {
+                !data.is_restored(key) && (has_usual_name || is_usual_result(key))
+            })
+    }
+
+    /// Whether the request's own commits differ. Otherwise the fault has hit a worker, whose job
+    /// may be from any earlier request.
     fn has_disturbed_request(&self) -> bool {
         let own = |writes: &Writes<'a>| {
             let own = writes.commits.iter().filter(|commit| commit.is_of_request);

@@ -12,8 +12,7 @@ use glomers_protocol::NodeId;
 use super::calls::Call;
 use crate::plan::cases::Flaw;
 use crate::plan::service::PointKind;
-use crate::run::account::Account;
-use crate::run::cluster::{Record, Snapshot};
+use crate::run::account::{Account, Record, Snapshot};
 
 /// A record of one store.
 pub(super) type Key = (NodeId, Record);
@@ -94,7 +93,8 @@ impl Data {
         self.steps_of(commit).flat_map(|step| step.changes.keys()).collect()
     }
 
-    /// Those records, with their earlier and later versions: all that a chain of commits links to them.
+    /// Those records, with their earlier and later versions: all that a chain of commits links to
+    /// them.
     pub(super) fn versions(&self, commit: usize) -> BTreeSet<&Key> {
         let (mut linked, mut others) = (self.changed_by(commit), Vec::from_iter(&self.steps));
         while let Some(position) =

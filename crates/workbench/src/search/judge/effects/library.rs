@@ -1,15 +1,17 @@
 //! The effect of a fault on what the test's own process writes.
 //!
 //! Its traffic does not show where one call of a library ends. So no write counts as half of an
-//! operation: it is only repeated, or missing although the test has passed.
+//! operation: it is only repeated, or missing although the test has seen no error.
 
 use std::time::Duration;
 
-use super::calls::{Call, Calls, Counts, is_fixture};
-use super::{Anomaly, Context, Variant};
+use super::calls::{Call, Calls, Counts};
+use super::{Anomaly, Context, Variant, held};
 use crate::plan::cases::{Effect, Extent, Flaw, Write, WriteOutcome};
 use crate::run::account::Account;
+use crate::run::nemeses::REACTION_TIME;
 use crate::run::test_host::CaseRun;
+use crate::search::bypass::bypassed_stores;
 use crate::search::judge::baselines::FixedParts;
 use crate::search::judge::runs::{Abort, Runs};
 
@@ -29,11 +31,19 @@ pub(super) fn anomaly(
     let parts = FixedParts::of(&account.exchanges);
     let usual = Calls::new(&context.baseline.exchanges, &parts, &context.stores);
     let has_passed = !execution(context, account).any(CaseRun::has_failed);
+    let Some(hit) = unanswered(context, &calls) else { return Ok(None) };
+    let usual = commits(context, &usual, None);
+    // A case that fails omits its later writes, so only the lost one can count as missing.
+    let may_have_swallowed = matches!(&context.case.failures[..], [failure] if failure.is_open())
+        && usual.iter().any(|call| call.name == hit.name)
+        && !actual.iter().any(|call| call.index >= hit.index && call.name == hit.name);
     let is_suspect = match has_passed {
-        true => Counts::of(&actual) != Counts::of(&commits(context, &usual, None)),
-        false => recurrences(context, &actual).next().is_some(),
+        true => Counts::of(&actual) != Counts::of(&usual),
+        false => may_have_swallowed || recurrences(context, &actual).next().is_some(),
     };
-    let Some(hit) = unanswered(context, &calls).filter(|_| is_suspect) else { return Ok(None) };
+    if !is_suspect {
+        return Ok(None);
+    }
 
     let reference = context.vary(context.without_fault(), context.start, runs)?;
     let expected_calls = context.calls(&reference.account);
@@ -53,10 +63,14 @@ pub(super) fn anomaly(
         return Ok(Some(anomaly));
     }
     let mut next = expected.iter().filter(|call| call.at() >= hit.at()).take(MAX_DISTANCE);
-    match next.find(|call| has_passed && surplus(call).is_lt()) {
-        Some(commit) => missing(context, &reference, commit, runs),
-        None => Ok(None),
-    }
+    let may_count = |call: &Call<'_>| has_passed || may_have_swallowed && call.index == hit.index;
+    let Some(commit) = next.find(|call| may_count(call) && surplus(call).is_lt()) else {
+        return Ok(None);
+    };
+    let following = actual.iter().find(|call| call.at() > context.start.max(commit.at()));
+    let hold = following.map_or(context.case.period.end, |call| call.at());
+    let found = missing(context, &reference, commit, hold.saturating_sub(REACTION_TIME), runs)?;
+    Ok(found.map(|anomaly| Anomaly { needs_symptom: !has_passed, ..anomaly }))
 }
 
 /// The first request of the test that the fault has cost its reply.
@@ -81,10 +95,9 @@ fn commits<'a>(
     let end = run.and_then(|run| execution(context, run).map(|case| case.period.end).max());
     let period =
         end.map_or(Duration::ZERO..=Duration::MAX, |end| context.case.execution.start..=end);
-    let mut stores = context.stores.clone();
-    stores.retain(|store| !is_fixture(&context.baseline.exchanges, store));
+    let bypassed = bypassed_stores(&context.run.plan.hosts(), &context.baseline.exchanges);
     let own = calls.of_test().filter(|call| call.is_commit && period.contains(&call.at()));
-    own.filter(|call| stores.contains(&call.request().dest)).collect()
+    own.filter(|call| !bypassed.contains(&call.request().dest)).collect()
 }
 
 /// Each range of the case's commits from one before the fault to the next with the same name.
@@ -135,17 +148,28 @@ fn later_commits<'a>(
     commits.filter(|call| call.name != write.name).take(MAX_LATER_COMMITS).collect()
 }
 
-/// The anomaly, if this commit changes the data in the run without the fault.
+/// The anomaly, if this commit changes the data in the run without the fault. A lock also goes away
+/// by itself, so the faulted run gets time for that, while the test stands still from `hold` on.
 fn missing(
     context: &Context<'_>,
     Variant { plan, account }: &Variant,
     commit: &Call<'_>,
+    hold: Duration,
     runs: &mut Runs<'_>,
 ) -> Result<Option<Anomaly>, Abort> {
-    let data = context.read((plan, account), &[commit], None, runs)?;
-    let is_harmless = data.as_ref().is_ok_and(|data| data.changed_by(0).is_empty());
     let effect = effect(&commit.name, Extent::None, &[WriteOutcome::Missing]);
-    Ok((!is_harmless).then(|| context.anomaly(effect, data.err())))
+    let expected = match context.read((plan, account), &[commit], None, runs)? {
+        Ok(data) if data.changed_by(0).is_empty() => return Ok(None),
+        Ok(data) => data,
+        Err(flaw) => return Ok(Some(context.anomaly(effect, Some(flaw)))),
+    };
+    let end = context.recovered_at();
+    let plan = held(context.with_fault(), hold, end);
+    let actual = context.read((&plan, context.run.account), &[], Some(end), runs)?;
+    let is_done = actual.as_ref().is_ok_and(|actual| {
+        expected.changed_by(0).iter().all(|key| actual.at_end(key) == expected.at_end(key))
+    });
+    Ok((!is_done).then(|| context.anomaly(effect, actual.err())))
 }
 
 /// Each case chooses keys of its own, so the operation has only the first part of a key.

@@ -1,8 +1,8 @@
 //! The effect of a request on what the servers write.
 //!
-//! The run is replayed with and without the fault. In both, the test stands still after the request,
-//! until the service has recovered. So outboxes and compensations can finish, and neither a later
-//! request nor a teardown changes the data.
+//! The run is replayed with and without the fault. In both, the test stands still after the
+//! request, until the service has recovered. So outboxes and compensations can finish, and neither
+//! a later request nor a teardown changes the data.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -10,10 +10,9 @@ use std::time::Duration;
 use super::calls::{Call, Calls, Counts};
 use super::comparison::{Answer, Commit, Comparison, Writes};
 use super::usual::Usual;
-use super::{Anomaly, Context, Variant, ending_at};
-use crate::plan::Plan;
-use crate::plan::service::TestRule;
+use super::{Anomaly, Context, Variant, held};
 use crate::run::nemeses::REACTION_TIME;
+use crate::run::requests::Status;
 use crate::search::judge::runs::{Abort, Runs};
 
 /// The test's last request before the fault.
@@ -36,9 +35,7 @@ pub(super) fn anomaly(
         return Ok(None);
     }
     let hold = request.end(context).max(context.start);
-    let healed =
-        context.run.faults.iter().map(|fault| fault.period().end).fold(hold, Duration::max);
-    let end = healed.max(context.case.period.end) + context.run.recovery;
+    let end = context.recovered_at().max(hold + context.run.recovery);
     let expected =
         context.vary(held(context.without_fault(), context.start, end), context.start, runs)?;
     let actual = context.vary(held(context.with_fault(), hold, end), hold, runs)?;
@@ -93,13 +90,6 @@ fn compare(
     Ok(comparison.effect().map(|effect| context.anomaly(effect, None)))
 }
 
-/// The plan in which the test stands still from `start` on.
-fn held(plan: Plan, start: Duration, end: Duration) -> Plan {
-    let mut plan = ending_at(plan, end);
-    plan.test_rules.insert(TestRule::Held(start, plan.time_limit));
-    plan
-}
-
 impl<'a> Request<'a> {
     fn find(context: &Context<'_>, calls: &'a Calls<'a>, usual: &Usual<'_>) -> Option<Self> {
         let first = calls.of_test().rfind(|call| call.at() < context.start)?;
@@ -149,7 +139,10 @@ impl<'a> Request<'a> {
         let resumed = self.next.map_or(Duration::MAX, Call::at);
         let is_rejected = case.failures.iter().any(|failure| failure.at <= resumed);
         let precedes_fault = last.exchange.reply.is_some_and(|reply| reply.sent_at < context.start);
-        match last.is_served() && (precedes_fault || goes_on && !is_rejected) {
+        let may_be_error = status == Some(Status::Other)
+            && case.has_failed()
+            && !context.stores.contains(&last.request().dest);
+        match last.is_served() && !may_be_error && (precedes_fault || goes_on && !is_rejected) {
             true => Answer::Usual,
             false => Answer::Failure,
         }

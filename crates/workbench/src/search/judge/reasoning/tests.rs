@@ -46,18 +46,19 @@ fn each_reason_follows_from_its_experiments() {
     let polling = Situation { has_slept: true, has_polled: true, ..answered };
     let last = Situation { is_final: true, follows_trouble: true, ..failed };
     let (held, patient, calm) = ((Held, Same), (OnlyHeld, Passes), (WithoutFaults, Passes));
+    let prompt = (OnlyDelayed, Passes);
     let (twice, never) = ((NeverArrived, Passes), (NeverArrived, Same));
 
     check(failed, &[(CutOff, Same)], Reason::FailedRequest);
-    check(failed, &[(CutOff, Similar), held, patient, never], Reason::Undecided);
+    check(failed, &[(CutOff, Similar), held, patient, never], Reason::Continued);
     check(failed, &[(CutOff, Different), held, patient, twice, calm], Reason::Arrival);
     check(
         Situation { is_refused: true, may_be_honest: false, ..failed },
         &[held, patient, calm],
         Reason::Stuck,
     );
-    check(failed, &[(CutOff, Different), (Held, Passes), twice, calm], Reason::Arrival);
-    check(failed, &[(CutOff, Different), (Held, Passes), never], Reason::Late);
+    check(failed, &[(CutOff, Different), (Held, Passes), prompt, twice, calm], Reason::Arrival);
+    check(failed, &[(CutOff, Different), (Held, Passes), prompt, never], Reason::Late);
     check(polling, &[(Held, Passes)], Reason::Late);
     let repeated = Situation { is_repeated: true, ..polling };
     check(repeated, &[twice, calm], Reason::Arrival);
@@ -65,17 +66,20 @@ fn each_reason_follows_from_its_experiments() {
     check(Situation { is_fixture: true, ..repeated }, &[twice], Reason::Leftovers);
     check(polling, &[held, patient, never, (HeldAndCutOff, Different), calm], Reason::Lasting);
     check(answered, &[held, patient, never, (HeldAndCutOff, Same)], Reason::Undecided);
-    check(answered, &[(Held, Passes), (OnlyDelayed, Passes)], Reason::Undecided);
+    check(answered, &[(Held, Passes), prompt], Reason::Undecided);
     check(answered, &[(Held, Passes), (OnlyDelayed, Similar), calm], Reason::Delayed);
     check(answered, &[held, (OnlyHeld, Same), (OnlyDelayed, Same), calm], Reason::Delayed);
-    check(answered, &[held, (OnlyHeld, Same), (OnlyDelayed, Passes)], Reason::TimeSensitive);
+    check(answered, &[held, (OnlyHeld, Same), prompt], Reason::TimeSensitive);
     check(answered, &[held, patient, twice, (WithoutFaults, Same)], Reason::Flaky);
     check(last, &[(BEFORE, Same), (Restarted, Same)], Reason::Leftovers);
     check(last, &[(BEFORE, Same), (Restarted, Invalid)], Reason::MaybeLeftovers);
     check(last, &[(BEFORE, Passes), (AFTER, Invalid), (Restarted, Same)], Reason::MaybeLeftovers);
-    check(failed, &[(CutOff, Different), held, patient, (NeverArrived, Gone)], Reason::Undecided);
+    check(failed, &[(CutOff, Different), held, patient, (NeverArrived, Gone)], Reason::Continued);
     check(Situation { disturbance: Disturbance::Overlap, ..answered }, &[], Reason::Race);
     check(Situation { disturbance: Disturbance::Overlap, ..failed }, &[], Reason::Undecided);
+    let stalled = Situation { disturbance: Disturbance::Stall, ..answered };
+    check(stalled, &[prompt, calm], Reason::Race);
+    check(stalled, &[(OnlyDelayed, Similar)], Reason::TimeSensitive);
     let hung = Situation { is_unfinished: true, hangs: true, follows_trouble: true, ..answered };
     check(hung, &[held, patient], Reason::Hangs);
     check(last, &[(BEFORE, Passes), (AFTER, Passes), (Restarted, Same)], Reason::MaybeLeftovers);
@@ -90,10 +94,10 @@ fn each_reason_follows_from_its_experiments() {
 fn an_effect_makes_a_lasting_failure_wrong() {
     let case = Situation { has_failed_request: true, ..Situation::default() };
     for (effect, without_answers, reason) in [
-        (None, Different, Reason::Undecided),
+        (None, Different, Reason::Continued),
         (Some(Extent::Twice), Same, Reason::Lasting),
         (Some(Extent::None), Different, Reason::Lasting),
-        (Some(Extent::None), Same, Reason::Undecided),
+        (Some(Extent::None), Same, Reason::Continued),
     ] {
         let reactions = [
             (Held, Same),

@@ -8,9 +8,10 @@ use glomers_protocol::NodeId;
 use crate::plan::PlannedHost;
 use crate::plan::cluster_file::TEST;
 use crate::plan::service::{Point, PointKind};
-use crate::run::requests::{Entry, name};
+use crate::run::requests::{Entry, Exchange, name};
 use crate::run::test_host::CaseRun;
-use crate::search::points::{causes_sync, is_commit, role};
+use crate::search::bypass::bypassed_stores;
+use crate::search::points::{causes_sync, is_commit};
 
 /// The commands of Redis and SQL that delete the data of all clients. They need not cause a sync,
 /// and a suite may send them only once, so the traffic has no other sign of them.
@@ -55,16 +56,14 @@ impl<'a> Flushes<'a> {
     }
 }
 
-/// Removes the test's requests to the stores of an application: a host that calls another role in
-/// order to answer the test. Without one, those requests come from the library under test.
-pub(super) fn remove_bypasses(hosts: &[PlannedHost], points: &mut Vec<Point>) {
-    let roles = |point: &Point| (role(hosts, &point.src), role(hosts, &point.dest));
-    let mut calls = points.iter().filter(|it| !is_test(&it.src) && roles(it).0 != roles(it).1);
-    let (callers, called): (BTreeSet<_>, BTreeSet<_>) = calls.clone().map(roles).unzip();
-    if calls.any(|call| call.context.within.is_some()) {
-        let stores = &called - &callers;
-        points.retain(|point| !(is_test(&point.src) && stores.contains(roles(point).1)));
-    }
+/// Removes the test's requests to the stores of an application.
+pub(super) fn remove_bypasses(
+    hosts: &[PlannedHost],
+    baseline: &[Exchange],
+    points: &mut Vec<Point>,
+) {
+    let stores = bypassed_stores(hosts, baseline);
+    points.retain(|point| !(is_test(&point.src) && stores.contains(&point.dest)));
 }
 
 /// The first and the last write from the test to a store, if several cases all have the same one.

@@ -78,7 +78,7 @@ pub(super) fn survey(
     let flushes = Flushes::find(requests(baseline), cases(baseline), with_other_seed);
     let mut points = runs.points(&plan.hosts(), &vocabulary);
     let caps = caps(requests(baseline), &points);
-    remove_bypasses(&plan.hosts(), &mut points);
+    remove_bypasses(&plan.hosts(), &baseline.facts.account.exchanges, &mut points);
     flushes.demote(&mut points);
     let flush = flushes.prevent_overlap(is_clash).filter(|_| limits.swarm.clients);
     let clash = runs.clash.map(|run| fails_beside_itself(&run.conclusion.sentence));

@@ -10,7 +10,7 @@ use crate::search::sweep::SeedResult;
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Identity {
     Effect { operation: String, extent: Extent, is_acknowledged: bool },
-    Request(String, Template),
+    Request(String),
     Assertion(Template),
     Server(Template),
 }
@@ -39,7 +39,7 @@ impl Identity {
                 extent: effect.extent,
                 is_acknowledged: effect.is_acknowledged,
             },
-            Some(Cause::Request(name)) => Self::Request(name.clone(), template),
+            Some(Cause::Request(name)) => Self::Request(name.clone()),
             None => Self::Assertion(template),
         }
     }
@@ -51,7 +51,7 @@ impl Identity {
             Self::Effect { operation, extent, is_acknowledged } => {
                 format!("effect {} {is_acknowledged} {operation}", *extent as u8)
             }
-            Self::Request(name, message) => format!("request {name}\n{}", message.as_str()),
+            Self::Request(name) => format!("request {name}"),
             Self::Assertion(message) => format!("assertion {}", message.as_str()),
             Self::Server(message) => format!("server {}", message.as_str()),
         });

@@ -2,8 +2,8 @@ use super::Answer::{Failure, Unknown, Usual};
 use super::*;
 use crate::plan::service::stable_hash;
 
-/// Each step has a name, and the records that it adds (`+`) and removes (`-`). The name of a worker's
-/// commit begins with `w:`, and `expire` is no commit.
+/// Each step has a name, and the records that it adds (`+`) and removes (`-`). The name of a
+/// worker's commit begins with `w:`, and `expire` is no commit.
 fn writes(steps: &str) -> Writes<'_> {
     let (mut commits, mut data, mut records) = (Vec::new(), Data::default(), vec!["a=9", "b=0"]);
     for step in iter::once("expire").chain(steps.split_terminator(", ")) {
@@ -49,6 +49,7 @@ fn a_failed_request_has_all_of_its_effects_or_none() {
     check("touch, credit -b=0 +b=1", "touch", Failure, "");
     check(TRANSFER, "debit -a=9 +a=8", Unknown, "");
     check(TRANSFER, "debit -a=9 +a=8", Failure, "POST is half done: credit");
+    check("commit +x +y", "insert +y", Failure, "POST is half done: commit");
     check("set -a=9 +a=8, set -b=0 +b=1", "set -a=9 +a=8", Failure, "POST is half done: set");
 }
 
@@ -85,7 +86,7 @@ fn a_lock_must_be_released_or_expire() {
 fn a_job_may_be_delivered_again_but_not_executed_again() {
     let job = "push +j, w:pop -j, w:send +m";
     check(job, "push +j, push +j, w:pop -j, w:send +m, w:pop -j, w:send", Usual, "");
-    check(job, "push +j, w:pop -j", Usual, "w:send never takes effect: w:send");
+    check(job, "push +j, w:pop -j", Usual, "w:send is missing after the recovery: w:send");
     check(
         job,
         "push +j, w:pop -j, w:send +m, w:send +m",
