@@ -14,6 +14,7 @@ const KEEP_FOLDERS: &str = "GLOMERS_KEEP_FOLDERS";
 ///
 /// # Panics
 /// After the last seed, if any has violated a property.
+#[expect(clippy::print_stdout, reason = "the test harness captures it")]
 pub(super) fn check_each<Scenario: Debug, Pass: Debug + Ord, Violation: Debug + Ord>(
     program: &Program,
     seeds: Range<u64>,

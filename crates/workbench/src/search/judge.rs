@@ -7,6 +7,7 @@
 //! - `rulings`: decides each failure of a test program, with the help of all that follows;
 //! - `effects`: what the fault did to the data; `baselines`: the test without faults;
 //! - `reasoning`: the experiments that a failure needs, and what they prove;
+//! - `likeness`: whether two failures are the same;
 //! - `changes`: the plan of each experiment; `experiments`: checks their validity; `runs`: runs
 //!   them.
 //!
@@ -17,6 +18,7 @@ mod changes;
 mod controls;
 mod effects;
 mod experiments;
+mod likeness;
 mod policy;
 mod reasoning;
 mod rulings;

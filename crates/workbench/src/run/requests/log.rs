@@ -1,7 +1,7 @@
 //! Records the requests of a run, what became of each, and which of them caused a sync.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::BuildHasher;
 use std::rc::Rc;
 use std::time::Duration;
@@ -52,6 +52,8 @@ struct State {
     links: BTreeMap<u64, Link>,
     /// The exchanges on which their receivers may be working, in the order of their arrival.
     in_progress: Vec<usize>,
+    /// The exchanges whose sync may have been that of another one.
+    sharing: BTreeSet<usize>,
     is_stopped: bool,
 }
 
@@ -101,6 +103,7 @@ impl RequestLog {
     }
 
     pub(in crate::run) fn finish(self) -> (Vec<Entry>, Vec<Exchange>) {
+        self.state.borrow_mut().clear_bystanders();
         let State { mut entries, mut exchanges, .. } = self.state.take();
         complete_names(entries.iter_mut().chain(exchanges.iter_mut().map(|it| &mut it.request)));
         (entries, exchanges)
@@ -183,6 +186,7 @@ impl State {
         }
         let causes = self.causes_of_sync(now, host);
         causes.iter().for_each(|&index| self.exchanges[index].synced_at = Some(now));
+        self.sharing.extend(causes.iter().filter(|_| causes.len() > 1));
         // A host may also sync after its reply.
         let last = || self.entries.iter().rfind(|entry| entry.dest == *host && !entry.is_reply);
         let request = causes.first().map(|&index| &self.exchanges[index].request).or_else(last);
@@ -201,6 +205,25 @@ impl State {
         self.add(&sync);
     }
 
+    /// Redis also delays a read until the sync of another request. Such a command is answered
+    /// without a sync elsewhere in the run, and never has one to itself.
+    fn clear_bystanders(&mut self) {
+        let command = |request: &Entry| request.name.split(' ').next().map(str::to_owned);
+        let (mut reads, mut writes) = (BTreeSet::new(), BTreeSet::new());
+        for (index, Exchange { request, synced_at, reply, .. }) in self.exchanges.iter().enumerate()
+        {
+            if reply.is_some() && !self.sharing.contains(&index) {
+                let commands = if synced_at.is_some() { &mut writes } else { &mut reads };
+                commands.insert(command(request));
+            }
+        }
+        let bystanders = &reads - &writes;
+        for &index in &self.sharing {
+            let Exchange { request, synced_at, .. } = &mut self.exchanges[index];
+            synced_at.take_if(|_| bystanders.contains(&command(request)));
+        }
+    }
+
     /// The unanswered requests that have just arrived. Otherwise those that have waited for an
     /// earlier sync, and now share this one, or else the last one.
     fn causes_of_sync(&mut self, now: Duration, host: &NodeId) -> Vec<usize> {
@@ -213,5 +236,51 @@ impl State {
         let max_age = if least.is_zero() { least } else { least.max(MIN_WAIT) };
         own.retain(|&index| age(index) <= max_age);
         own
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each step is a time in milliseconds, with an arriving request, `sync` or `reply`.
+    fn commits(steps: &[(u64, &str)]) -> Vec<String> {
+        let (mut state, store) = (State::default(), NodeId::from("store"));
+        for (number, &(ms, step)) in (0..).zip(steps) {
+            let at = Duration::from_millis(ms);
+            let reply = Reply { sent_at: at, status: Status::Other, is_received: true };
+            match step {
+                "sync" => state.add_sync(at, &store),
+                "reply" => state.exchanges.iter_mut().for_each(|open| open.reply = Some(reply)),
+                name => {
+                    state.add(&Entry {
+                        at,
+                        kind: PointKind::Request,
+                        is_reply: false,
+                        src: "api".into(),
+                        dest: store.clone(),
+                        connection: Some(number),
+                        name: name.to_owned(),
+                        content: Content::default(),
+                        first_words: FirstWords::default(),
+                    });
+                    let arrival = ConnectionEvent::Delivered { from: Side::Initiator, bytes: 1 };
+                    state.observe(at, number, arrival);
+                }
+            }
+        }
+        state.clear_bystanders();
+        state.exchanges.retain(|exchange| exchange.synced_at.is_some());
+        state.exchanges.into_iter().map(|commit| commit.request.name).collect()
+    }
+
+    #[test]
+    fn a_sync_belongs_to_the_writes_that_wait_for_it() {
+        assert_eq!(commits(&[(0, "BLPOP a"), (5, "RPUSH a"), (5, "sync")]), ["RPUSH a"]);
+        assert_eq!(commits(&[(0, "BLPOP a"), (5_000, "sync")]), [""; 0]);
+        assert_eq!(commits(&[(0, "SET a"), (0, "reply"), (1, "sync")]), [""; 0]);
+        let group =
+            [(0, "GET a"), (0, "reply"), (1, "SET a"), (2, "DEL b"), (3, "GET c"), (4, "sync")];
+        assert_eq!(commits(&group), ["SET a", "DEL b"]);
     }
 }

@@ -156,6 +156,11 @@ fn is_in_word(character: char) -> bool {
     character.is_ascii_alphanumeric() || "_./:-@%".contains(character)
 }
 
+/// Whether a name has no more than the size of its request.
+pub(crate) fn is_opaque(name: &str) -> bool {
+    begins_with(name, "data") || begins_with(name, "encrypted")
+}
+
 /// The parts of a name, and each character between them.
 pub(crate) fn pieces(mut name: &str) -> impl Iterator<Item = &str> {
     std::iter::from_fn(move || {

@@ -56,22 +56,27 @@ impl FailedRun<'_> {
         Some(self.change(start, &self.faults, rules))
     }
 
-    /// There are no faults, but the test stands still from where the first one met the case, until
-    /// this long after the case could go on.
-    pub(super) fn only_held(&self, margin: Duration) -> Option<Change> {
+    /// There are no faults, but the test stands still from where the longest one met the case, for
+    /// this much longer than they all have kept it from going on.
+    pub(super) fn only_held(&self, margin: Duration, limit: Duration) -> Option<Change> {
         let (begin, failure) = (self.case.period.start, &self.failure);
-        let mut periods = self.faults.iter().map(Statement::period);
+        let periods = self.faults.iter().map(Statement::period);
         let healed = periods.clone().map(|it| it.end).chain(failure.traffic.failed_at()).max()?;
         let later_writes = self.account.test.writes_in(&(healed..failure.at));
         let resumed = later_writes.first().unwrap_or(&healed);
-        let start = periods.find(|it| begin <= it.end).map_or(begin, |it| it.start.max(begin));
-        let hold = TestRule::Held(start + REACTION_TIME, resumed.saturating_sub(start) + margin);
+        let mut met = periods.filter(|it| begin <= it.end).map(|it| it.start.max(begin)..it.end);
+        let longest = met.clone().rev().max_by_key(|it| it.end.saturating_sub(it.start));
+        let [first, start] = [met.next(), longest].map(|it| it.map_or(begin, |it| it.start));
+        let hold = TestRule::Held(
+            start + REACTION_TIME,
+            limit.min(resumed.saturating_sub(first) + margin),
+        );
         Some(self.change(self.faults.first()?.period().start, &[], [hold]))
     }
 
-    /// There are no faults, but the test loses as much time as they have cost it.
-    pub(super) fn only_delayed(&self) -> Option<Change> {
-        let mut change = self.only_held(MIN_WAIT)?;
+    /// There are no faults, but the test loses as much time as they have cost it, up to a limit.
+    pub(super) fn only_delayed(&self, limit: Duration) -> Option<Change> {
+        let mut change = self.only_held(MIN_WAIT, limit)?;
         change.plan.test_rules.insert(TestRule::ClocksRun);
         Some(change)
     }

@@ -3,33 +3,30 @@
 //! An experiment is evidence only if it equals the failed run up to its change, the change takes
 //! effect, and it does not disturb the case that it observes. Otherwise it has a [`Flaw`].
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
 use super::baselines::Baselines;
 use super::changes::FailedRun;
 use super::effects::{Anomaly, FaultedRun, anomaly};
+use super::likeness::{is_same_assertion, likeness};
 use super::reasoning::{ControlRuns, Disturbance, Experiment, Reaction, Situation, decide};
 use super::runs::{Abort, Change, Runs};
 use crate::executor::ExecuteError;
 use crate::plan::cases::{CaseResult, CaseVerdict, Cause, Extent, Flaw, Reason, Ruling};
+use crate::plan::cluster_file::TEST;
 use crate::plan::service::TestRule;
 use crate::run::account::Account;
 use crate::run::nemeses::{Fault, KILL};
 use crate::run::test_host::{CaseFailure, CaseRun, TEARDOWN};
 use crate::search::bypass::bypassed_stores;
-use crate::similarity::{pattern, signature};
 use crate::workloads::test_program::completion::Requests;
 
 /// A failure at an unknown time is compared with this many streaks of failed requests.
 const MAX_STREAKS: usize = 8;
-
-/// Whether a case has the same failure again, after the same kind of traffic.
-pub(super) fn is_recurrence(earlier: &CaseFailure, later: &CaseFailure) -> bool {
-    earlier.result.is_like(&later.result)
-        && earlier.traffic.requests == later.traffic.requests
-        && likeness(earlier, later) == Reaction::Same
-}
+/// Few clients give up on a request within this time.
+const SHORT_DELAY: Duration = Duration::from_millis(900);
 
 /// The experiments on one failure.
 pub(super) struct Experiments<'a, 'r> {
@@ -117,7 +114,7 @@ impl ControlRuns for Experiments<'_, '_> {
         let change = match experiment {
             Experiment::WithoutFaults => Some(failed.with_faults(0)),
             Experiment::HeldAndCutOff => failed.held(self.recovery, true),
-            Experiment::OnlyHeld => failed.only_held(self.recovery),
+            Experiment::OnlyHeld => failed.only_held(self.recovery, Duration::MAX),
             Experiment::OnlyDelayed => return self.only_delayed(),
             Experiment::Held => return self.held(),
             Experiment::NeverArrived => return self.never_arrived(),
@@ -297,22 +294,25 @@ impl<'a, 'r> Experiments<'a, 'r> {
             .all(|own| others.iter().any(|other| likeness(own, other) == Reaction::Same)))
     }
 
-    /// In a loop, the delay may fail the same assertion for another input.
+    /// A delay in which a request times out is a fault of its own, so a shorter one takes its
+    /// place.
     fn only_delayed(&mut self) -> Result<Reaction, Abort> {
-        let Some(change) = self.failed.only_delayed() else { return Ok(Reaction::Impossible) };
-        let account = self.run(change)?;
-        let (case, own) = (self.counterpart(&account), position(&self.failed.failure));
-        let mut failures = case.into_iter().flat_map(|case| &case.failures);
-        Ok(match self.compare(case) {
-            // A timeout of the test's own may have the message of a wrong answer.
-            _ if case.is_some_and(|case| case.traffic.failed_at().is_some()) => Reaction::Different,
-            Reaction::Different | Reaction::Gone
-                if own.is_some() && failures.any(|other| position(other) == own) =>
-            {
-                Reaction::Similar
+        for limit in [Duration::MAX, SHORT_DELAY] {
+            let Some(change) = self.failed.only_delayed(limit) else { break };
+            let account = self.run(change)?;
+            let Some(case) = self.counterpart(&account) else { break };
+            if !case.has_failed() {
+                return Ok(Reaction::Passes);
             }
-            reaction => reaction,
-        })
+            let usual = self.run(self.failed.with_faults(0))?;
+            if case.traffic.failed_at().is_none() && connections(&account) <= connections(&usual) {
+                // In a loop, the delay may fail the same assertion for another input.
+                let is_sibling = |other| is_same_assertion(&self.failed.failure, other);
+                let has_sibling = case.failures.iter().any(is_sibling);
+                return Ok(if has_sibling { Reaction::Similar } else { self.compare(Some(case)) });
+            }
+        }
+        Ok(Reaction::Impossible)
     }
 
     fn only_interrupted(&mut self, has_arrived: bool) -> Result<Reaction, Abort> {
@@ -423,18 +423,8 @@ fn find<'a>(account: &'a Account, execution: usize, own: &CaseRun) -> Option<&'a
     same.or(worst.filter(|worst| !own.is_named() || !worst.has_failed()))
 }
 
-fn position(failure: &CaseFailure) -> Option<&str> {
-    failure.result.assertion.as_ref()?.position()
-}
-
-/// `Same`, `Similar` or `Different`.
-fn likeness(own: &CaseFailure, other: &CaseFailure) -> Reaction {
-    let has_recovered = own.traffic.is_refused && !other.traffic.is_refused;
-    if has_recovered || pattern(&own.text) != pattern(&other.text) {
-        Reaction::Different
-    } else if signature(&own.text) == signature(&other.text) {
-        Reaction::Same
-    } else {
-        Reaction::Similar
-    }
+/// On how many connections the test has sent requests. A timeout usually adds one.
+fn connections(run: &Account) -> usize {
+    let own = run.requests.iter().filter(|request| request.src.as_str() == TEST);
+    BTreeSet::from_iter(own.map(|request| request.connection)).len()
 }

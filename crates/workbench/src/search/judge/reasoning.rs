@@ -203,6 +203,9 @@ fn under_faults<R: ControlRuns>(case: Situation, runs: &mut R) -> Result<Reason,
         doubt
     } else if case.is_refused || case.hangs {
         if case.is_refused || case.retries { Reason::Stuck } else { doubt }
+    } else if case.has_failed_request && !case.has_slept && fails_if_delayed(runs)? {
+        // The test was held only after its timeout, which had already delayed it.
+        Reason::Delayed
     } else if runs.reaction(NeverArrived)? == Passes {
         Reason::Arrival
     } else if runs.effect()? == Some(Extent::Twice)

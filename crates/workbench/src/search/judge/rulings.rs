@@ -7,7 +7,8 @@ use std::time::Duration;
 use super::baselines::Baselines;
 use super::changes::FailedRun;
 use super::effects::{Anomaly, FaultedRun, anomaly};
-use super::experiments::{Experiments, KnownEffect, is_recurrence};
+use super::experiments::{Experiments, KnownEffect};
+use super::likeness::{is_recurrence, is_same_assertion};
 use super::runs::{Abort, Runs};
 use crate::executor::ExecuteError;
 use crate::plan::Plan;
@@ -96,7 +97,13 @@ fn of_failures<'a>(
 
     let (mut honest, mut decided) = (BTreeSet::new(), Vec::<(&CaseFailure, Ruling)>::new());
     for (case, failure) in open {
-        let earlier = decided.iter().find(|(earlier, _)| is_recurrence(earlier, failure));
+        let earlier = decided.iter().find(|(earlier, ruling)| {
+            // Random faults fail one tolerance in many executions, each with other numbers.
+            let depends_on_time =
+                ruling.reason == Reason::TimeSensitive && !failure.result.is_final;
+            is_recurrence(earlier, failure)
+                || depends_on_time && is_same_assertion(earlier, failure)
+        });
         let mut ruling = if let Some((_, earlier)) = earlier {
             earlier.clone()
         } else if !failure.result.is_final && failure.is_known_as_honest(&honest) {

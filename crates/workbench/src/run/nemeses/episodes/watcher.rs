@@ -45,7 +45,7 @@ impl PointWatcher {
         let shared = Rc::clone(&watch);
         // Episodes use only the first words of requests, which need no earlier traffic.
         Event::watch(world, &Decoder::default(), move |host, event| {
-            shared.borrow_mut().observe(host, event, &nodes)
+            shared.borrow_mut().observe(host, event, &nodes);
         });
         Self { watch, hosts: Vec::new(), search: Search::Off, events: Vec::new() }
     }

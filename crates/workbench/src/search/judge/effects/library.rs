@@ -27,50 +27,83 @@ pub(super) fn anomaly(
 ) -> Result<Option<Anomaly>, Abort> {
     let account = context.run.account;
     let calls = context.calls(account);
-    let actual = commits(context, &calls, Some(account));
-    let parts = FixedParts::of(&account.exchanges);
-    let usual = Calls::new(&context.baseline.exchanges, &parts, &context.stores);
-    let has_passed = !execution(context, account).any(CaseRun::has_failed);
     let Some(hit) = unanswered(context, &calls) else { return Ok(None) };
-    let usual = commits(context, &usual, None);
-    // A case that fails omits its later writes, so only the lost one can count as missing.
-    let may_have_swallowed = matches!(&context.case.failures[..], [failure] if failure.is_open())
-        && usual.iter().any(|call| call.name == hit.name)
-        && !actual.iter().any(|call| call.index >= hit.index && call.name == hit.name);
-    let is_suspect = match has_passed {
-        true => Counts::of(&actual) != Counts::of(&usual),
-        false => may_have_swallowed || recurrences(context, &actual).next().is_some(),
-    };
-    if !is_suspect {
+    let has_passed = !execution(context, account).any(CaseRun::has_failed);
+    let actual = Actual { commits: commits(context, &calls, Some(account)), hit, has_passed };
+    if !actual.is_suspect(context) {
         return Ok(None);
     }
-
     let reference = context.vary(context.without_fault(), context.start, runs)?;
-    let expected_calls = context.calls(&reference.account);
-    let expected = commits(context, &expected_calls, Some(&reference.account));
-    let [actual_counts, expected_counts] = [&actual, &expected].map(|all| Counts::of(all));
-    let surplus =
-        |call: &Call<'_>| actual_counts.get(&call.name).cmp(&expected_counts.get(&call.name));
-    // A case that fails early has fewer commits in all, but still more copies of the repeated one.
-    let is_extra = |commits: &&[&Call<'_>]| {
-        let (first, last) = (commits[0], commits[commits.len() - 1]);
-        let copies = |all: &[&Call<'_>]| all.iter().filter(|call| call.is_copy_of(first)).count();
-        surplus(first).is_gt() || last.is_copy_of(first) && copies(&actual) > copies(&expected)
-    };
-    if let Some(commits) = recurrences(context, &actual).find(is_extra)
+    let expected = context.calls(&reference.account);
+    let expected = commits(context, &expected, Some(&reference.account));
+    if let Some(commits) = actual.repetition(context, &expected)
         && let Some(anomaly) = repeated(context, &calls, commits, runs)?
     {
         return Ok(Some(anomaly));
     }
-    let mut next = expected.iter().filter(|call| call.at() >= hit.at()).take(MAX_DISTANCE);
-    let may_count = |call: &Call<'_>| has_passed || may_have_swallowed && call.index == hit.index;
-    let Some(commit) = next.find(|call| may_count(call) && surplus(call).is_lt()) else {
-        return Ok(None);
-    };
-    let following = actual.iter().find(|call| call.at() > context.start.max(commit.at()));
+    let Some(commit) = actual.omission(context, &expected) else { return Ok(None) };
+    let following = actual.commits.iter().find(|call| call.at() > context.start.max(commit.at()));
     let hold = following.map_or(context.case.period.end, |call| call.at());
     let found = missing(context, &reference, commit, hold.saturating_sub(REACTION_TIME), runs)?;
     Ok(found.map(|anomaly| Anomaly { needs_symptom: !has_passed, ..anomaly }))
+}
+
+/// What the library has done in the faulted execution.
+struct Actual<'a> {
+    commits: Vec<&'a Call<'a>>,
+    /// The request that the fault has hit.
+    hit: &'a Call<'a>,
+    has_passed: bool,
+}
+
+impl Actual<'_> {
+    fn is_suspect(&self, context: &Context<'_>) -> bool {
+        let parts = FixedParts::of(&context.run.account.exchanges);
+        let usual = Calls::new(&context.baseline.exchanges, &parts, &context.stores);
+        let usual = Counts::of(&commits(context, &usual, None));
+        if self.has_passed {
+            return Counts::of(&self.commits) != usual;
+        }
+        self.may_have_swallowed(context) && usual.get(&self.hit.name) > 0
+            || recurrences(context, &self.commits).next().is_some()
+    }
+
+    /// Whether the request has stayed lost, and the case may have failed only later.
+    fn may_have_swallowed(&self, context: &Context<'_>) -> bool {
+        let is_retry =
+            |call: &&Call<'_>| call.index >= self.hit.index && call.name == self.hit.name;
+        matches!(&context.case.failures[..], [failure] if failure.is_open())
+            && !self.commits.iter().any(is_retry)
+    }
+
+    /// The commits from one before the fault to its repetition. A case that fails early has fewer
+    /// commits with that name, but still more exact copies.
+    fn repetition(&self, context: &Context<'_>, expected: &[&Call<'_>]) -> Option<&[&Call<'_>]> {
+        let (own, usual) = (Counts::of(&self.commits), Counts::of(expected));
+        recurrences(context, &self.commits).find(|commits| {
+            let (first, last) = (commits[0], commits[commits.len() - 1]);
+            let copies =
+                |all: &[&Call<'_>]| all.iter().filter(|call| call.is_copy_of(first)).count();
+            own.get(&first.name) > usual.get(&first.name)
+                || last.is_copy_of(first) && copies(&self.commits) > copies(expected)
+        })
+    }
+
+    /// An expected commit that has not happened. A case that fails omits all its later writes, so
+    /// then only the lost one counts.
+    fn omission<'e>(
+        &self,
+        context: &Context<'_>,
+        expected: &[&'e Call<'e>],
+    ) -> Option<&'e Call<'e>> {
+        let (own, usual) = (Counts::of(&self.commits), Counts::of(expected));
+        let next = expected.iter().copied().filter(|call| call.at() >= self.hit.at());
+        next.take(MAX_DISTANCE).find(|call| {
+            own.get(&call.name) < usual.get(&call.name)
+                && (self.has_passed
+                    || call.index == self.hit.index && self.may_have_swallowed(context))
+        })
+    }
 }
 
 /// The first request of the test that the fault has cost its reply.

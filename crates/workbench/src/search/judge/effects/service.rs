@@ -12,7 +12,7 @@ use super::comparison::{Answer, Commit, Comparison, Writes};
 use super::usual::Usual;
 use super::{Anomaly, Context, Variant, held};
 use crate::run::nemeses::REACTION_TIME;
-use crate::run::requests::Status;
+use crate::run::requests::{Status, name};
 use crate::search::judge::runs::{Abort, Runs};
 
 /// The test's last request before the fault.
@@ -77,7 +77,8 @@ fn compare(
         )
     });
     let [expected, actual] = [0, 1].map(|side| request.writes(&calls[side], &commits[side]));
-    let mut comparison = Comparison { request: &request.first().name, answer, expected, actual };
+    let request = &request.name(&expected);
+    let mut comparison = Comparison { request, answer, expected, actual };
     let Some(suspect) = comparison.effect() else { return Ok(None) };
     for (side, writes) in [&mut comparison.expected, &mut comparison.actual].into_iter().enumerate()
     {
@@ -116,6 +117,15 @@ impl<'a> Request<'a> {
             attempts: [&[first], &later[..retries]].concat(),
             next: later.get(retries).copied(),
         })
+    }
+
+    /// Requests over gRPC or TLS are told apart by what they write.
+    fn name(&self, without_fault: &Writes<'_>) -> String {
+        let (own, mut commits) = (&self.first().name, without_fault.commits.iter());
+        match commits.find(|commit| commit.is_of_request && name::is_opaque(own)) {
+            Some(commit) => format!("the request with {}", commit.name),
+            None => own.clone(),
+        }
     }
 
     fn first(&self) -> &'a Call<'a> {

@@ -50,8 +50,8 @@ fn each_reason_follows_from_its_experiments() {
     let (twice, never) = ((NeverArrived, Passes), (NeverArrived, Same));
 
     check(failed, &[(CutOff, Same)], Reason::FailedRequest);
-    check(failed, &[(CutOff, Similar), held, patient, never], Reason::Continued);
-    check(failed, &[(CutOff, Different), held, patient, twice, calm], Reason::Arrival);
+    check(failed, &[(CutOff, Similar), held, patient, prompt, never], Reason::Continued);
+    check(failed, &[(CutOff, Different), held, patient, prompt, twice, calm], Reason::Arrival);
     check(
         Situation { is_refused: true, may_be_honest: false, ..failed },
         &[held, patient, calm],
@@ -74,9 +74,18 @@ fn each_reason_follows_from_its_experiments() {
     check(last, &[(BEFORE, Same), (Restarted, Same)], Reason::Leftovers);
     check(last, &[(BEFORE, Same), (Restarted, Invalid)], Reason::MaybeLeftovers);
     check(last, &[(BEFORE, Passes), (AFTER, Invalid), (Restarted, Same)], Reason::MaybeLeftovers);
-    check(failed, &[(CutOff, Different), held, patient, (NeverArrived, Gone)], Reason::Continued);
+    check(
+        failed,
+        &[(CutOff, Different), held, patient, prompt, (NeverArrived, Gone)],
+        Reason::Continued,
+    );
     check(Situation { disturbance: Disturbance::Overlap, ..answered }, &[], Reason::Race);
     check(Situation { disturbance: Disturbance::Overlap, ..failed }, &[], Reason::Undecided);
+    check(
+        failed,
+        &[(CutOff, Different), held, patient, (OnlyDelayed, Same), calm],
+        Reason::Delayed,
+    );
     let stalled = Situation { disturbance: Disturbance::Stall, ..answered };
     check(stalled, &[prompt, calm], Reason::Race);
     check(stalled, &[(OnlyDelayed, Similar)], Reason::TimeSensitive);
@@ -102,6 +111,7 @@ fn an_effect_makes_a_lasting_failure_wrong() {
         let reactions = [
             (Held, Same),
             (OnlyHeld, Passes),
+            (OnlyDelayed, Passes),
             (NeverArrived, Impossible),
             (HeldAndCutOff, without_answers),
             (WithoutFaults, Passes),

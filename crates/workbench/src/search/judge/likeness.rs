@@ -1,0 +1,30 @@
+//! Compares two failures of a case, in one run or in a run and its experiment.
+
+use super::reasoning::Reaction;
+use crate::run::test_host::CaseFailure;
+use crate::similarity::{pattern, signature};
+
+/// `Same`, `Similar` or `Different`.
+pub(super) fn likeness(own: &CaseFailure, other: &CaseFailure) -> Reaction {
+    let has_recovered = own.traffic.is_refused && !other.traffic.is_refused;
+    if has_recovered || pattern(&own.text) != pattern(&other.text) {
+        Reaction::Different
+    } else if signature(&own.text) == signature(&other.text) {
+        Reaction::Same
+    } else {
+        Reaction::Similar
+    }
+}
+
+/// Whether a case has the same failure again, after the same kind of traffic.
+pub(super) fn is_recurrence(earlier: &CaseFailure, later: &CaseFailure) -> bool {
+    earlier.result.is_like(&later.result)
+        && earlier.traffic.requests == later.traffic.requests
+        && likeness(earlier, later) == Reaction::Same
+}
+
+/// Whether a case has reported both from the same line of its source.
+pub(super) fn is_same_assertion(one: &CaseFailure, other: &CaseFailure) -> bool {
+    let [own, others] = [one, other].map(|failure| failure.result.assertion.as_ref()?.position());
+    own.is_some() && own == others && one.result.case == other.result.case
+}
