@@ -47,6 +47,11 @@ pub fn kept_failure(run: &crate::verdict::Conclusion) -> Option<crate::verdict::
     crate::regressions::kept_failure(run)
 }
 
+/// The credentials that the messages of a task must not quote.
+pub fn secrets_of(task: &crate::run::servers::ServerCommand) -> &glomers_world::internal::Secrets {
+    &task.secrets
+}
+
 /// Whether the plan is from a version that did not yet follow a challenge's run with a search.
 pub fn predates_challenge_searches(plan: &crate::plan::Plan) -> bool {
     !plan.has(crate::plan::Behavior::CHALLENGE_SEARCHES)

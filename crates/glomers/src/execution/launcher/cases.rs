@@ -12,7 +12,7 @@ mod selection;
 mod tap;
 mod text;
 
-use glomers_workbench::internal::GROUP_SEPARATOR;
+use glomers_workbench::internal::{GROUP_SEPARATOR, secrets_of};
 use glomers_workbench::run::servers::ServerCommand;
 use glomers_world::internal::Secrets;
 
@@ -39,7 +39,7 @@ pub(super) struct Reader {
 impl Reader {
     /// Call it before the command starts. `results` is the path of its JUnit XML.
     pub(super) fn new(command: &ServerCommand, results: Option<String>) -> Self {
-        let secrets = command.secrets.clone();
+        let secrets = secrets_of(command).clone();
         let results = results.map(|path| Results::watch(command.directory.as_deref(), path));
         Self { now_us: 0, secrets, results, tap: Tap::default(), go: Go::default() }
     }

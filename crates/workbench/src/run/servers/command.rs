@@ -50,8 +50,7 @@ pub struct ServerCommand {
     pub is_deployed: bool,
     /// For a task, the credentials of all hosts, which its messages must not quote.
     #[serde(default, skip_serializing_if = "Secrets::is_empty")]
-    #[doc(hidden)]
-    pub secrets: Secrets,
+    pub(crate) secrets: Secrets,
 }
 
 /// The commands of a host's servers and tasks.
