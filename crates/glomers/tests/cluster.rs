@@ -255,7 +255,8 @@ fn a_sweep_gives_up_on_a_cluster_that_never_starts() {
     let line = format!("sweep --cluster project/set.toml {SHORT} --seeds 0..50 --out seeds.jsonl");
     sandbox.glomers(line).expect_code(2).expect_noted(&["The sweep stopped"]);
     let results = fs::read_to_string(sandbox.path().join("seeds.jsonl")).expect("it was written");
-    assert_eq!(results.matches("exited with status 1").count(), 3, "{results}");
+    let seeds = results.lines().filter(|line| line.contains("exited with status 1"));
+    assert_eq!(seeds.count(), 3, "{results}");
 }
 
 #[test]

@@ -81,7 +81,7 @@ impl SeedResult {
     /// The result without the failures that these entries cover.
     pub(crate) fn accept(mut self, entries: &[Accepted], tracing: Tracing) -> Self {
         let sizes = |result: &Self| (result.allowed_failures.len(), result.problems.len());
-        let before = sizes(&self);
+        let (before, is_explained) = (sizes(&self), !self.has_unlisted_problem());
         for case in &mut self.cases {
             if entries.iter().any(|entry| entry.covers(case, case.reason.verdict(), tracing)) {
                 (case.reason, case.flaw) = (Reason::Accepted, None);
@@ -89,10 +89,18 @@ impl SeedResult {
             }
         }
         self.problems.retain(|it| !entries.iter().any(|entry| covers_problem(entry, it)));
-        if sizes(&self) != before {
+        if sizes(&self) != before && is_explained {
             self.decide_again();
         }
         self
+    }
+
+    /// The results of earlier versions have a server's failure only in their verdict.
+    fn has_unlisted_problem(&self) -> bool {
+        use FindingKind::{CheckFailed, TestConnectionError, TestFailed, TestTimeout};
+        let is_of_case =
+            |kind| matches!(kind, CheckFailed | TestConnectionError | TestFailed | TestTimeout);
+        self.problems.is_empty() && !self.failure.iter().flat_map(Failure::kinds).all(is_of_case)
     }
 
     fn decide_again(&mut self) {

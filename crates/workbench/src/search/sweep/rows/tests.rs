@@ -116,3 +116,11 @@ fn a_long_message_shows_its_difference() {
         assert!(overview(&rows).lines().all(|line| line.chars().count() <= 80));
     }
 }
+
+#[test]
+fn accepting_a_case_hides_no_exit_in_a_result_without_problems() {
+    let cases = vec![failure("pay", "got 90")];
+    let seed = SeedResult { cases, ..result(0, 1, Some("node-exited")) };
+    let acceptance = Acceptance(of(std::slice::from_ref(&seed))[0].entries.clone());
+    assert_eq!(acceptance.filter(&seed).validity, Verdict::Invalid);
+}
