@@ -288,10 +288,10 @@ impl<'a, 'r> Experiments<'a, 'r> {
         let Some((case, change)) = case.zip(change) else { return Ok(false) };
         let account = self.run(change)?;
         let others = self.counterpart(&account).map_or(&[][..], |other| &other.failures);
-        Ok(case
-            .failures
-            .iter()
-            .all(|own| others.iter().any(|other| likeness(own, other) == Reaction::Same)))
+        // A later request may now report the error, from another line.
+        let recurs =
+            |own: &CaseFailure| others.iter().any(|other| own.result.is_like(&other.result));
+        Ok(case.failures.iter().all(recurs))
     }
 
     /// A delay in which a request times out is a fault of its own, so a shorter one takes its
