@@ -133,6 +133,10 @@ impl ControlRuns for Experiments<'_, '_> {
         let is_proof = flaw.is_none() && (effect.extent == Extent::Twice || effect.is_acknowledged);
         Ok(is_proof.then_some(effect.extent))
     }
+
+    fn has_anomaly(&mut self) -> Result<bool, Abort> {
+        Ok(self.anomaly()?.is_some_and(|anomaly| anomaly.flaw.is_none()))
+    }
 }
 
 impl<'a, 'r> Experiments<'a, 'r> {
@@ -276,7 +280,7 @@ impl<'a, 'r> Experiments<'a, 'r> {
         let reaction = self.compare(case);
         // A case that checks the data after an error still reports that error.
         let holds = matches!(reaction, Reaction::Gone | Reaction::Different)
-            && self.anomaly()?.is_some_and(|anomaly| anomaly.flaw.is_none())
+            && self.has_anomaly()?
             && (reaction == Reaction::Gone || self.reports_only_error(case)?);
         Ok(if holds { Reaction::Passes } else { reaction })
     }

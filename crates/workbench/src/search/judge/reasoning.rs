@@ -103,6 +103,9 @@ pub(super) trait ControlRuns {
     /// What the data proves about the case: a repeated write, or an acknowledged one that is
     /// missing.
     fn effect(&mut self) -> Result<Option<Extent>, Self::Error>;
+
+    /// Whether the data shows any anomaly, including a failed request that is half done.
+    fn has_anomaly(&mut self) -> Result<bool, Self::Error>;
 }
 
 pub(super) fn decide<R: ControlRuns>(runs: &mut R) -> Result<Reason, R::Error> {
@@ -198,6 +201,10 @@ fn under_faults<R: ControlRuns>(case: Situation, runs: &mut R) -> Result<Reason,
     }
     if matches!(runs.reaction(OnlyHeld)?, Same | Similar) {
         return Ok(if fails_if_delayed(runs)? { Reason::Delayed } else { Reason::TimeSensitive });
+    }
+    // If the test can't wait for the recovery, the data still shows that waiting would not help.
+    if held == Invalid && runs.has_anomaly()? && runs.reaction(NeverArrived)? == Passes {
+        return Ok(Reason::Arrival);
     }
     Ok(if !matches!(held, Same | Similar) {
         doubt

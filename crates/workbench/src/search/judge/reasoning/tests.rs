@@ -28,6 +28,10 @@ impl ControlRuns for Table<'_> {
     fn effect(&mut self) -> Result<Option<Extent>, Experiment> {
         Ok(self.2)
     }
+
+    fn has_anomaly(&mut self) -> Result<bool, Experiment> {
+        Ok(self.2.is_some())
+    }
 }
 
 /// Asserts that exactly these experiments are made, in this order.
@@ -117,6 +121,15 @@ fn an_effect_makes_a_lasting_failure_wrong() {
             (WithoutFaults, Passes),
         ];
         assert_eq!(decide(&mut Table(case, &reactions, effect)), Ok(reason), "{effect:?}");
+    }
+}
+
+#[test]
+fn the_data_stands_in_for_a_test_that_cannot_wait() {
+    let reactions =
+        [(Held, Invalid), (OnlyHeld, Passes), (NeverArrived, Passes), (WithoutFaults, Passes)];
+    for (effect, reason) in [(None, Reason::Undecided), (Some(Extent::Part), Reason::Arrival)] {
+        assert_eq!(decide(&mut Table(Situation::default(), &reactions, effect)), Ok(reason));
     }
 }
 
