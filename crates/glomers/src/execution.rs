@@ -3,7 +3,7 @@
 //! - [`run`] executes a [`Request`], which `recorder` observes; [`status`] reports its progress,
 //!   and [`history`] and [`publish`] write its files;
 //! - `virtual_run` executes plans without a run directory, for searches;
-//! - `seeds` records the runs of a sweep, and `shard` splits one;
+//! - `seeds` records the runs of a sweep, and `shard` finds this process's part of one;
 //! - `diff`, `determinism` and `node_replay` compare runs; `snapshot` copies the files of one;
 //! - `bundled` hosts the bundled nodes, and `launcher` real servers;
 //! - `leftovers` finds files that outlive a run, and `certificates` errors that its date causes.

@@ -2,16 +2,9 @@
 //! that started it.
 
 use std::fs;
-use std::ops::Range;
 use std::str::FromStr;
 
-/// One of several equal parts.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Shard {
-    /// Which one, from 1.
-    number: u64,
-    count: u64,
-}
+use crate::store::sweep_file::shard::Shard;
 
 /// `--shard`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -73,33 +66,6 @@ const ENGINES: [Engine; 7] = [
         count: Some("SLURM_ARRAY_TASK_COUNT"),
     },
 ];
-
-impl Shard {
-    fn new(number: u64, count: u64) -> Result<Self, String> {
-        if (1..=count).contains(&number) {
-            Ok(Self { number, count })
-        } else {
-            Err(format!("there is no shard {number} of {count}: they are numbered from 1"))
-        }
-    }
-
-    /// Its part of the seeds. The parts differ by one seed at most.
-    ///
-    /// # Errors
-    /// When there are fewer seeds than shards.
-    pub(crate) fn of(self, seeds: &Range<u64>) -> Result<Range<u64>, String> {
-        let length = seeds.end - seeds.start;
-        if length < self.count {
-            return Err(format!("--seeds has {length} seeds, too few for {} shards", self.count));
-        }
-        let end_of = |number: u64| {
-            // The product fits in 128 bits.
-            let part = u128::from(length) * u128::from(number) / u128::from(self.count);
-            seeds.start + u64::try_from(part).expect("a part is no longer than the whole")
-        };
-        Ok(end_of(self.number - 1)..end_of(self.number))
-    }
-}
 
 impl ShardArgument {
     /// The shard of this process.
@@ -259,21 +225,6 @@ mod tests {
             let error = find(variables, count).expect_err(variables);
             assert!(error.contains(expected), "{variables}: {error}");
         }
-    }
-
-    #[test]
-    fn shards_are_equal_and_cover_all_seeds() {
-        for (seeds, count) in [(0..1000, 7), (5..12, 7), (0..u64::MAX, 3)] {
-            let parts: Vec<Range<u64>> = (1..=count)
-                .map(|number| Shard { number, count }.of(&seeds).expect("enough seeds"))
-                .collect();
-            assert_eq!((parts[0].start, parts[parts.len() - 1].end), (seeds.start, seeds.end));
-            assert!(parts.windows(2).all(|pair| pair[0].end == pair[1].start), "{parts:?}");
-            let length = |part: &Range<u64>| part.end - part.start;
-            let (least, most) = (parts.iter().map(length).min(), parts.iter().map(length).max());
-            assert!(most.zip(least).is_some_and(|(most, least)| most - least <= 1), "{parts:?}");
-        }
-        assert!(Shard { number: 1, count: 8 }.of(&(0..7)).is_err());
     }
 
     #[test]

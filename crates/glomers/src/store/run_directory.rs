@@ -195,6 +195,23 @@ impl RunDirectory {
         self.link(&format!("{}/latest", self.workload))
     }
 
+    /// Points all links to a finished run again, after later runs have taken them.
+    pub(crate) fn relink(&self) -> Result<(), StoreError> {
+        self.link("current")?;
+        self.mark_latest()
+    }
+
+    /// The directory that [`create`](Self::create) has made at this path.
+    pub(crate) fn at(path: &Path) -> Option<Self> {
+        let of_workload = path.parent()?;
+        Some(Self {
+            store: of_workload.parent()?.to_owned(),
+            workload: of_workload.file_name()?.to_str()?.to_owned(),
+            path: path.to_owned(),
+            started: start_of(path.file_name()?.to_str()?)?,
+        })
+    }
+
     /// Replaces a link atomically, so that a reader never finds it missing.
     fn link(&self, name: &str) -> Result<(), StoreError> {
         let link = self.store.join(name);

@@ -4,9 +4,14 @@
 //! The first line is a `Header`, and each later process that appends to the file begins with one
 //! too. Every other line is the result of one seed. So the files of several machines can simply be
 //! concatenated. A result also has the `inputs` that its process first used by then.
+//!
+//! With a budget, the results don't show whether their process was killed. So its header is marked
+//! as `unfinished`, and it ends with the same header without that mark.
 
 mod inputs;
+pub(crate) mod shard;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{File, OpenOptions};
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom, Write};
 use std::ops::Range;
@@ -22,6 +27,7 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 use self::inputs::Inputs;
+use self::shard::Shard;
 use super::run_directory::manifest::NodeProgram;
 use crate::platform::system::{self, Locked};
 
@@ -37,8 +43,13 @@ pub(crate) struct Header {
     format: u32,
     /// The hash of `test`. Results with equal hashes may be counted together.
     test_hash: String,
-    /// The seeds of the whole sweep, of which a file may have a part.
+    /// The seeds that a verdict on the whole sweep needs. A file may have a part, and others too.
     seeds: Range<u64>,
+    #[serde(default)]
+    pub(crate) shard: Shard,
+    /// Whether a verdict needs a later header of this shard, and one of each other shard.
+    #[serde(default, rename = "unfinished", skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_unfinished: bool,
     /// The command line, word by word.
     pub(crate) argv: Vec<String>,
     /// What is known in advance to determine the result of a seed: the version of Glomers, the
@@ -100,7 +111,8 @@ impl TestIdentity {
     pub(crate) fn probe_in(&self, path: &Path) -> Option<Subject> {
         let mut lines = BufReader::new(path.is_file().then(|| File::open(path))?.ok()?).lines();
         let Header { mut test, .. } = serde_json::from_str(&lines.next()?.ok()?).ok()?;
-        serde_json::from_str::<SeedResult>(&lines.next()?.ok()?).ok()?;
+        // A process that was killed early has left only its header.
+        while serde_json::from_str::<SeedResult>(&lines.next()?.ok()?).is_err() {}
         let subject = test.as_object_mut()?.remove(SUBJECT)?;
         serde_json::from_value(subject).ok().filter(|_| test == self.0)
     }
@@ -119,6 +131,8 @@ impl Header {
             format: FORMAT,
             test_hash: sha256(test.to_string().as_bytes()),
             seeds: seeds.clone(),
+            shard: Shard::default(),
+            is_unfinished: false,
             argv: argv.to_vec(),
             test,
             grids: campaign.grids(),
@@ -204,6 +218,10 @@ pub(crate) struct Collected {
     pub(crate) results: Results,
     pub(crate) header: Option<Header>,
     seeds: Vec<Range<u64>>,
+    /// The number of shards of each sweep with a budget.
+    shard_counts: BTreeSet<u64>,
+    /// The shards whose last header in some file is not marked as unfinished.
+    finished: BTreeSet<Shard>,
     inputs: Inputs,
     /// The directory of the program, if the results must be those of its current files.
     project: Option<PathBuf>,
@@ -223,7 +241,7 @@ impl Collected {
     }
 
     fn read_lines(&mut self, path: &Path, source: &File) -> Result<(), SweepFileError> {
-        let mut has_header = false;
+        let mut is_finished = BTreeMap::new();
         for (number, line) in BufReader::new(source).split(b'\n').enumerate() {
             let line = line.map_err(|error| SweepFileError::new(path, error))?;
             if let Ok(header) = serde_json::from_slice::<Header>(&line) {
@@ -231,13 +249,13 @@ impl Collected {
                     let format = header.format;
                     return Err(SweepFileError::Format { path: path.to_owned(), format });
                 }
+                is_finished.insert(header.shard, !header.is_unfinished);
                 self.add_header(header).map_err(|difference| SweepFileError::OtherTest {
                     path: path.to_owned(),
                     line: number + 1,
                     difference,
                 })?;
-                has_header = true;
-            } else if !has_header {
+            } else if is_finished.is_empty() {
                 return Err(SweepFileError::NoHeader { path: path.to_owned() });
             } else if let Ok(Line { mut result, inputs }) = serde_json::from_slice(&line) {
                 self.inputs.add(inputs, self.project.as_deref()).map_err(|name| {
@@ -252,6 +270,7 @@ impl Collected {
                 self.damaged += 1;
             }
         }
+        self.finished.extend(is_finished.keys().filter(|shard| is_finished[shard]));
         Ok(())
     }
 
@@ -267,8 +286,22 @@ impl Collected {
             });
         }
         self.seeds.push(header.seeds.clone());
+        self.shard_counts.extend(header.is_unfinished.then_some(header.shard.count));
         self.header.get_or_insert(header);
         Ok(())
+    }
+
+    /// The shards with a budget that are missing or were killed.
+    pub(crate) fn unfinished(&self) -> impl Iterator<Item = Shard> {
+        let shards = |&count: &u64| (1..=count).map(move |number| Shard { number, count });
+        self.shard_counts.iter().flat_map(shards).filter(|shard| !self.finished.contains(shard))
+    }
+
+    /// The range of the required seeds, and of the results that follow them without a gap.
+    pub(crate) fn range(&self) -> Range<u64> {
+        let start = self.seeds.iter().map(|it| it.start).min().unwrap_or_default();
+        let end = self.seeds.iter().map(|it| it.end).max().unwrap_or_default();
+        start..self.results.missing(end..u64::MAX).first().map_or(end, |gap| gap.start)
     }
 
     /// The seeds of the sweeps for which there is no result.
@@ -291,6 +324,7 @@ pub(crate) struct SweepFile {
     path: PathBuf,
     file: Locked,
     project: PathBuf,
+    header: Header,
 }
 
 impl SweepFile {
@@ -317,8 +351,7 @@ impl SweepFile {
         let mut project = std::path::absolute(script.unwrap_or(&program.program)).map_err(error)?;
         project.pop();
         let mut collected = Collected { project: Some(project.clone()), ..Collected::default() };
-        let mut file = Self { path: path.to_owned(), file, project };
-        let line = serde_json::to_value(&header).map_err(|cause| error(cause.into()))?;
+        let mut file = Self { path: path.to_owned(), file, project, header: header.clone() };
         let length = file.file.metadata().map_err(error)?.len();
         if length > 0 {
             collected.add_header(header).expect("the first header has nothing to differ from");
@@ -331,7 +364,7 @@ impl SweepFile {
                 file.write("")?;
             }
         }
-        file.write(&line.to_string())?;
+        file.write_header()?;
         Ok((file, collected.results))
     }
 
@@ -344,6 +377,20 @@ impl SweepFile {
         let line =
             serde_json::to_string(&Line { result, inputs }).expect("a result serializes to JSON");
         self.write(&line)
+    }
+
+    /// Records that the process has ended on its own.
+    ///
+    /// # Errors
+    /// As [`add`](Self::add).
+    pub(crate) fn finish(mut self) -> Result<(), SweepFileError> {
+        if std::mem::take(&mut self.header.is_unfinished) { self.write_header() } else { Ok(()) }
+    }
+
+    fn write_header(&mut self) -> Result<(), SweepFileError> {
+        let line = serde_json::to_value(&self.header)
+            .map_err(|cause| SweepFileError::new(&self.path, cause.into()))?;
+        self.write(&line.to_string())
     }
 
     /// Writes a line in one call, so that only the last line can be incomplete.

@@ -53,7 +53,8 @@ fn shards_stall_the_same_seeds_as_one_sweep() {
         results.filter_map(|result| Some(result.get("trace_hash")?.to_string())).collect()
     };
     assert_eq!(hashes("all").len(), 6);
-    assert_eq!([hashes("first"), hashes("second")].concat(), hashes("all"));
+    let pairs = hashes("second").into_iter().zip(hashes("first"));
+    assert_eq!(Vec::from_iter(pairs.flat_map(|(odd, even)| [odd, even])), hashes("all"));
 }
 
 #[test]

@@ -6,14 +6,15 @@ use clap::Args;
 use glomers_protocol::text::{count, escape};
 use glomers_workbench::internal::Acceptance;
 
+use super::sweep::replay_commands;
 use super::sweep::summary::Summary;
-use super::sweep::{replay_commands, total};
 use crate::cli::args::store::StoreArgument;
 use crate::cli::cluster::read_accepted;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
 use crate::cli::terminal::verdict::Format;
+use crate::store::sweep_file::shard::Shard;
 use crate::store::sweep_file::{Collected, Header, list_ranges};
 use crate::text::shell;
 
@@ -38,7 +39,7 @@ impl MergeArguments {
         for file in &self.files {
             collected.read(file)?;
         }
-        let missing = collected.missing();
+        let (seeds, skipped) = (collected.range(), warn_about_gaps(&collected));
         let Collected { mut results, header, damaged, .. } = collected;
         if damaged > 0 {
             let lines = count(damaged, "line");
@@ -66,20 +67,9 @@ impl MergeArguments {
                  counts. {advice}."
             ));
         }
-        if !missing.is_empty() {
-            output::note(&format!(
-                "warning: no result for {} of the sweep: {}. Run the missing shards again with the \
-                 same --out.",
-                count(total(&missing), "seed"),
-                list_ranges(&missing)
-            ));
-        }
         let cluster = header.as_ref().and_then(|it| it.cluster.clone());
         let notes = acceptance(cluster.as_deref())?.apply_to(&mut results);
-        let report = results.report().with_skipped(total(&missing));
-        let seeds = report.results().iter().map(|it| it.seed..it.seed.saturating_add(1));
-        let seeds = seeds.chain(missing).reduce(|a, b| a.start.min(b.start)..a.end.max(b.end));
-        let seeds = seeds.unwrap_or_default();
+        let report = results.report().with_skipped(skipped);
         let workload = header.as_ref().map_or("", Header::workload);
         let roster = header.as_ref().map(|it| it.roster.clone()).unwrap_or_default();
         let mut summary = Summary::of_sweep(workload, &seeds, &report, roster, 0);
@@ -100,6 +90,31 @@ impl MergeArguments {
         summary.publish_verdict(self.format)?;
         Ok(ExitStatus::of(summary.validity))
     }
+}
+
+/// Warns about the shards and seeds that a verdict lacks. Returns how many seeds count as not run.
+fn warn_about_gaps(collected: &Collected) -> u64 {
+    const MAX_LISTED: usize = 5;
+    let mut unfinished = 0;
+    for Shard { number, count } in collected.unfinished().take(MAX_LISTED) {
+        unfinished += 1;
+        let problem = match count {
+            1 => "the sweep did not finish".to_owned(),
+            _ => format!("shard {number}/{count} is missing or did not finish"),
+        };
+        output::note(&format!("warning: {problem}. Run it again with the same --out."));
+    }
+    let missing = collected.missing();
+    let total = missing.iter().map(|range| range.end - range.start).sum();
+    if total > 0 {
+        output::note(&format!(
+            "warning: no result for {} of the sweep: {}. Run their shards again with the same \
+             --out.",
+            count(total, "seed"),
+            list_ranges(&missing)
+        ));
+    }
+    total.max(unfinished)
 }
 
 /// The failures that are now accepted for the sweep's cluster file.

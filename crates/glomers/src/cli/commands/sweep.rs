@@ -3,6 +3,8 @@
 mod budget;
 mod examples;
 mod exhaustive;
+mod probing;
+mod report;
 mod run;
 pub(super) mod summary;
 
@@ -16,9 +18,7 @@ use clap::Args;
 use glomers_check::Mode;
 use glomers_protocol::text::{escape, escape_lines};
 use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::internal::{
-    Acceptance, Campaign, Limits, ProbeError, STRATEGIES, Subject, probe,
-};
+use glomers_workbench::internal::{Acceptance, Campaign, ProbeError, STRATEGIES};
 use glomers_workbench::plan::{KillStorage, Plan};
 use glomers_workbench::search::sweep::Report;
 use glomers_world::internal::used_files;
@@ -29,13 +29,13 @@ use self::run::Test;
 use crate::cli::args::{Sources, limits, values};
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
-use crate::cli::settings::{Settings, TestDescription};
-use crate::cli::terminal::bar::Bar;
+use crate::cli::settings::TestDescription;
 use crate::cli::terminal::output;
 use crate::cli::terminal::verdict::Format;
 use crate::cli::{baseline, cluster};
 use crate::execution::shard::ShardArgument;
 use crate::store::sweep_file::TestIdentity;
+use crate::store::sweep_file::shard::Shard;
 use crate::text::shell;
 
 /// The most seeds that a sweep runs by default, to cover its planned faults.
@@ -53,8 +53,9 @@ pub(crate) struct SweepArguments {
     #[arg(long, value_name = "RANGE", default_value = "0..100", value_parser = open_range)]
     seeds: Range<u64>,
 
-    /// Run seeds until this much real time has passed, such as 10m, and give a verdict on those.
-    /// A service gets none until each of its writes has had one fault.
+    /// Stop after this much real time, such as 10m, and give a verdict on the finished seeds. The
+    /// time includes the probe, but a sweep always waits for its first seed or finding. A service
+    /// gets no verdict until each of its writes has had one fault.
     #[arg(long, value_name = "TIME", value_parser = values::positive_seconds)]
     budget: Option<Duration>,
 
@@ -98,14 +99,14 @@ pub(crate) struct SweepArguments {
     #[arg(short = 'x', long)]
     stop_at_first: bool,
 
-    /// Run only one part of the seeds, such as 3/16. With `auto`, read the part from the
-    /// environment of GNU parallel, Slurm, Kubernetes, GitLab, Buildkite, Bazel or HyperQueue. Some
-    /// of them need the number of parts: `auto/16`.
+    /// Run only one part of the seeds: 3/16 takes the third of every 16. With `auto`, read the part
+    /// from the environment of GNU parallel, Slurm, Kubernetes, GitLab, Buildkite, Bazel or
+    /// HyperQueue. Some of them need the number of parts: `auto/16`.
     #[arg(long, value_name = "NUMBER/COUNT")]
     shard: Option<ShardArgument>,
 
-    /// Append each result to this JSON Lines file, instead of storing failed runs. Seeds that are
-    /// already in the file are skipped. `glomers merge` combines such files.
+    /// Append each result to this JSON Lines file. Seeds that are already in the file are skipped,
+    /// and failed runs are stored only for a cluster. `glomers merge` combines such files.
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
 
@@ -144,19 +145,19 @@ impl SweepArguments {
             sources.warn_unused(&["store"], "with --out, since no run is stored");
         }
         warn_about_unchecked_recovery(&plan, settings.mode);
-        // A wrong shard is refused before any run.
-        self.seeds_of_shard()?;
+        let shard = self.find_shard()?;
         let mut limits = limits::of(sources, self.fixed, !plan.nemesis.is_empty());
         limits.strategies = BTreeSet::from_iter(self.strategy.clone()).into_iter().collect();
         let describe = |_| TestIdentity::new(&plan, &limits, settings.mode, &settings.program);
         let identity = self.out.as_ref().map(describe).transpose()?;
         let known = self.out.as_ref().zip(identity.as_ref());
-        let subject = match known.and_then(|(path, identity)| identity.probe_in(path)) {
-            Some(subject) => subject,
+        let (subject, _mean_run) = match known.and_then(|(path, identity)| identity.probe_in(path))
+        {
+            Some(subject) => (subject, None),
             None => match self.probe(&plan, &limits, &settings) {
-                Ok(subject) => subject,
+                Ok(probed) => probed,
                 Err(ProbeError::Execute(ExecuteError::Canceled)) => {
-                    return self.report_no_seeds(&plan);
+                    return self.report_no_seeds(&plan, shard);
                 }
                 Err(error) => return baseline::report(error, &settings, self.format),
             },
@@ -166,19 +167,11 @@ impl SweepArguments {
         if !sources.has("seeds") && self.seed.is_none() {
             self.seeds.end = self.seeds.end.max(campaign.seeds_needed().min(MAX_DEFAULT_SEEDS));
         }
-        let test = Test { plan, campaign, settings, acceptance, identity };
+        // A default range may have fewer seeds than there are shards.
+        self.seeds.end = self.seeds.end.max(self.seeds.start + shard.count);
+        let test = Test { plan, campaign, settings, acceptance, identity, shard };
         let swept = self.run_seeds(&test, budget)?;
         self.report(&test, swept)
-    }
-
-    fn probe(
-        &self,
-        plan: &Plan,
-        limits: &Limits,
-        settings: &Settings,
-    ) -> Result<Subject, ProbeError> {
-        let _bar = Bar::new("sweep", None, "probing for threads, files and requests");
-        probe(plan, limits, &settings.executor(self.jobs))
     }
 
     fn choose_seeds(&mut self, sources: &Sources) -> Result<(), CliError> {
@@ -191,14 +184,11 @@ impl SweepArguments {
             self.seeds.end = NO_END;
         }
         let is_open = sources.value("seeds").is_some_and(|it| it.trim_end().ends_with(".."));
-        let problem = if is_open && self.budget.is_none() {
-            "a range of seeds without an end needs a budget, such as --budget 10m."
-        } else if self.is_endless() && self.shard.is_some() {
-            "--shard needs a range of seeds with an end, such as --seeds 0..10000."
-        } else {
-            return Ok(());
-        };
-        Err(CliError::Arguments(problem.to_owned()))
+        if is_open && self.budget.is_none() {
+            let problem = "a range of seeds without an end needs a budget, such as --budget 10m.";
+            return Err(CliError::Arguments(problem.to_owned()));
+        }
+        Ok(())
     }
 
     /// Whether only the budget ends the sweep.
@@ -206,14 +196,18 @@ impl SweepArguments {
         self.budget.is_some() && self.seeds.end == NO_END
     }
 
-    /// The seeds that this process is responsible for.
-    fn seeds_of_shard(&self) -> Result<Range<u64>, CliError> {
-        let Some(shard) = self.shard else { return Ok(self.seeds.clone()) };
+    fn find_shard(&self) -> Result<Shard, CliError> {
+        let Some(shard) = self.shard else { return Ok(Shard::default()) };
         let refused = |reason| CliError::Arguments(format!("--shard: {reason}."));
         if self.out.is_none() {
             return Err(refused("a shard needs a file for its results; add --out FILE".to_owned()));
         }
-        shard.find().and_then(|shard| shard.of(&self.seeds)).map_err(refused)
+        let (shard, length) = (shard.find().map_err(refused)?, self.seeds.end - self.seeds.start);
+        if length < shard.count {
+            let count = shard.count;
+            return Err(refused(format!("--seeds has {length} seeds, too few for {count} shards")));
+        }
+        Ok(shard)
     }
 }
 
@@ -238,11 +232,6 @@ pub(crate) fn replay_commands(report: &Report, command_line: &[String]) -> Strin
         text.push('\n');
     }
     escape_lines(&text)
-}
-
-/// The number of seeds in these ranges.
-pub(super) fn total(seeds: &[Range<u64>]) -> u64 {
-    seeds.iter().map(|range| range.end - range.start).sum()
 }
 
 /// Warns about the options with which the nodes are not required to recover from faults.

@@ -11,6 +11,14 @@ use crate::platform::clock::Stopwatch;
 /// The shortest time between two lines in a file or a pipe.
 const LINE_INTERVAL: Duration = Duration::from_secs(10);
 
+/// Whole seconds, or whole minutes from two minutes on.
+pub(crate) fn rough_time(time: Duration) -> String {
+    match time.as_secs() {
+        seconds @ ..120 => format!("{seconds} s"),
+        seconds => format!("{} min", seconds / 60),
+    }
+}
+
 /// Counts the completed units of a search, such as seeds.
 pub(crate) struct SearchProgress {
     bar: Bar,
@@ -42,10 +50,7 @@ impl SearchProgress {
     /// Also shows how many units are invalid, and how much of a budget is left.
     pub(crate) fn show_with(&mut self, done: u64, invalid: u64, left: Option<Duration>) {
         let invalid = (invalid > 0).then(|| format!(", {} invalid", grouped(invalid)));
-        let left = left.map(|left| match left.as_secs() {
-            seconds @ ..120 => format!(", {seconds} s left"),
-            seconds => format!(", {} min left", seconds / 60),
-        });
+        let left = left.map(|left| format!(", {} left", rough_time(left)));
         let rest: String = invalid.into_iter().chain(left).collect();
         self.bar.show(done, rest.as_str());
         if !self.is_quiet && !self.bar.is_shown() && self.last_line.elapsed() >= LINE_INTERVAL {

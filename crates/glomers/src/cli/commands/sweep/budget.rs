@@ -1,10 +1,14 @@
 //! `--budget`: a sweep that ends after some time, instead of after its last seed.
 
 use std::ops::Range;
+use std::sync::mpsc::{self, RecvTimeoutError, Sender};
+use std::thread;
 use std::time::Duration;
 
 use glomers_protocol::text::{count, escape_lines};
+use glomers_workbench::executor::Cancel;
 
+use crate::cli::terminal::search::rough_time;
 use crate::platform::clock::Stopwatch;
 use crate::text::shell;
 
@@ -26,6 +30,52 @@ impl Budget {
     pub(super) fn left(self) -> Duration {
         self.limit.saturating_sub(self.stopwatch.elapsed())
     }
+
+    /// Cancels `runs` when the budget is used, unless the deadline is dropped before.
+    pub(super) fn enforce(self, runs: &Cancel) -> Deadline {
+        let (runs, left) = (runs.clone(), self.left());
+        let (timer, dropped) = mpsc::channel();
+        // Without this thread, the sweep ends with its first result after the deadline.
+        let _ = thread::Builder::new().name("deadline".to_owned()).spawn(move || {
+            if dropped.recv_timeout(left) == Err(RecvTimeoutError::Timeout) {
+                runs.cancel();
+            }
+        });
+        Deadline { overrun: self.stopwatch.elapsed().saturating_sub(self.limit), _timer: timer }
+    }
+}
+
+/// The end of a budget that is being enforced.
+pub(super) struct Deadline {
+    /// How long after that end the enforcement began.
+    pub(super) overrun: Duration,
+    _timer: Sender<()>,
+}
+
+/// How a budget has ended a sweep.
+#[derive(Clone, Copy)]
+pub(super) struct Expiry {
+    pub(super) overrun: Duration,
+    /// Whether the first seed without a result was running.
+    pub(super) has_abandoned_seed: bool,
+}
+
+impl Expiry {
+    /// `next` is the first seed without a result.
+    pub(super) fn describe(self, next: u64) -> String {
+        let mut text = match self.overrun.as_secs() {
+            0 => "The budget is used.\n".to_owned(),
+            _ => format!(
+                "The sweep exceeded its budget by {}, because it always waits for the probe\n\
+                 and for its first seed or finding.\n",
+                rough_time(self.overrun)
+            ),
+        };
+        if self.has_abandoned_seed {
+            text += &format!("Seed {next} was abandoned, and has no result.\n");
+        }
+        text
+    }
 }
 
 /// Why a sweep has no verdict, if its budget has ended this many seeds too soon.
@@ -44,8 +94,5 @@ pub(super) fn continuation(argv: &[String], rest: &Range<u64>, has_file: bool) -
     let seeds = if rest.end == NO_END { format!("{}..", rest.start) } else { format!("{rest:?}") };
     let later = shell::with_options(argv, &["--seeds"], ["--seeds".to_owned(), seeds]);
     let command = shell::command_line(if has_file { argv } else { &later });
-    escape_lines(&format!(
-        "The budget is used. To continue at seed {}:\n  {command}\n\n",
-        rest.start
-    ))
+    escape_lines(&format!("To continue at seed {}:\n  {command}\n\n", rest.start))
 }

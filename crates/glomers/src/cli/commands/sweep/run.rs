@@ -1,28 +1,29 @@
-//! Runs the seeds of a prepared sweep, and reports on them.
+//! Runs the seeds of a prepared sweep, and collects their results.
+//!
+//! A batch's suspects have seeds of their own, whose results arrive before that of the batch. So a
+//! result may be outside the range or the shard, and may arrive twice.
 
 use std::collections::BTreeSet;
-use std::ops::ControlFlow;
-use std::time::Duration;
+use std::ops::{ControlFlow, Range};
 
 use glomers_protocol::text::escape;
-use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::internal::{Acceptance, Campaign, Roster};
-use glomers_workbench::plan::Plan;
+use glomers_workbench::executor::Cancel;
+use glomers_workbench::internal::{Acceptance, Campaign};
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::sweep::{Results, SeedResult, Verdict};
 use glomers_workbench::verdict::Failure;
 
-use super::budget::{self, Budget};
+use super::budget::{Budget, Deadline, Expiry};
 use super::examples::{Example, Examples};
-use super::summary::Summary;
-use super::{SweepArguments, is_interrupted, replay_commands, total};
+use super::{SweepArguments, is_interrupted};
 use crate::cli::error::CliError;
-use crate::cli::exit::ExitStatus;
 use crate::cli::settings::Settings;
 use crate::cli::terminal::output;
 use crate::cli::terminal::search::SearchProgress;
-use crate::execution::seeds;
-use crate::store::sweep_file::{Header, SweepFile, TestIdentity};
+use crate::execution::seeds::{self, UnstoredRun};
+use crate::platform::signals;
+use crate::store::sweep_file::shard::Shard;
+use crate::store::sweep_file::{Header, SweepFile, SweepFileError, TestIdentity};
 use crate::text::shell;
 
 /// A sweep gives up on a cluster that does not start in this many seeds. Each may take seconds.
@@ -37,27 +38,37 @@ pub(super) struct Test {
     pub(super) acceptance: Acceptance,
     /// For the file of `--out`.
     pub(super) identity: Option<TestIdentity>,
+    pub(super) shard: Shard,
 }
 
 /// The seeds that have run.
+#[derive(Default)]
 pub(super) struct Swept {
-    results: Results,
+    pub(super) results: Results,
     /// How many of the results are new, and not from the file of `--out`.
-    done: u64,
-    examples: Examples,
-    is_out_of_time: bool,
+    pub(super) done: u64,
+    pub(super) examples: Examples,
+    /// Why a finding could not be stored. The sweep continues without its run.
+    pub(super) store_error: Option<CliError>,
+    pub(super) expiry: Option<Expiry>,
 }
 
 impl SweepArguments {
+    /// The seeds that a verdict on all shards needs. With a budget, those are the first pass and
+    /// each shard's first seed.
+    fn required_seeds(&self, test: &Test) -> Range<u64> {
+        let Range { start, end } = self.seeds;
+        let least = test.campaign.first_pass().max(start + test.shard.count);
+        start..if self.budget.is_some() { least.min(end) } else { end }
+    }
+
     fn open_file(&self, test: &Test) -> Result<(Option<SweepFile>, Results), CliError> {
         let (Some(path), Some(identity)) = (&self.out, &test.identity) else {
             return Ok((None, Results::default()));
         };
         let Settings { program, argv, .. } = &test.settings;
-        // `merge` requires a result for each seed of the header.
-        let required = test.campaign.first_pass().max(self.seeds.start);
-        let seeds = self.seeds.start..if self.is_endless() { required } else { self.seeds.end };
-        let mut header = Header::new(identity, &test.campaign, &seeds, argv);
+        let mut header = Header::new(identity, &test.campaign, &self.required_seeds(test), argv);
+        (header.shard, header.is_unfinished) = (test.shard, self.budget.is_some());
         let here = std::env::current_dir().unwrap_or_default();
         let cluster = test.plan.cluster.as_ref();
         header.cluster = cluster.map(|it| it.path.strip_prefix(here).unwrap_or(&it.path).into());
@@ -66,130 +77,167 @@ impl SweepArguments {
     }
 
     pub(super) fn run_seeds(&self, test: &Test, budget: Option<Budget>) -> Result<Swept, CliError> {
-        let Test { plan, campaign, settings, acceptance, .. } = test;
-        let (mut file, mut results) = self.open_file(test)?;
-        let seeds = results.missing(self.seeds_of_shard()?);
-        let seed_count = budget.is_none().then(|| total(&seeds));
-        let mut progress = SearchProgress::new(&plan.workload, "seed", seed_count, self.quiet);
-        let (mut done, mut invalid, mut is_out_of_time) = (0, 0, false);
-        let (mut written, mut reported) = (Ok(()), BTreeSet::new());
-        // Counts the seeds of a cluster until one of them reaches its first operation.
-        let mut failed_starts = plan.host_kind().has_servers().then_some(0);
-        let mut see = |mut unfiltered: SeedResult| {
-            let result = acceptance.filter(&unfiltered);
-            let (is_invalid, left) =
-                (result.validity == Verdict::Invalid, budget.map(Budget::left));
-            (done, invalid) = (done + 1, invalid + u64::from(is_invalid));
-            progress.show_with(done, invalid, left);
-            if is_invalid
-                && !self.quiet
-                && reported.insert(result.failure.as_ref().map(Failure::identity))
-            {
-                output::note(&format!("seed {}: {}", result.seed, escape(&result.sentence)));
-            }
-            results.add(&mut unfiltered);
-            written = file.as_mut().map_or(Ok(()), |file| file.add(&unfiltered));
-            failed_starts = failed_starts.filter(|_| result.operations == 0).map(|it| it + 1);
-            is_out_of_time = left == Some(Duration::ZERO);
-            let is_over = written.is_err()
-                || is_out_of_time
-                || (is_invalid && self.stop_at_first)
-                || failed_starts == Some(MAX_FAILED_STARTS);
-            if is_over { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        let Test { plan, campaign, settings, acceptance, shard, .. } = test;
+        let (file, results) = self.open_file(test)?;
+        let missing = results.missing(self.seeds.clone());
+        let total = budget.is_none().then(|| shard.count_in(&missing));
+        let mut collector = Collector {
+            arguments: self,
+            test,
+            swept: Swept::resume(results, acceptance),
+            file: Ok(file),
+            progress: SearchProgress::new(&plan.workload, "seed", total, self.quiet),
+            counts: Counts::default(),
+            announced: BTreeSet::new(),
+            failed_starts: plan.host_kind().has_servers().then_some(0),
+            first_seed: shard.seeds_in(&missing).next(),
+            latest_seed: 0,
+            budget,
+            deadline: None,
+            runs: signals::cancel().child(),
         };
-        let (executor, seeds) = (settings.executor(self.jobs), seeds.into_iter().flatten());
-        let (mut examples, is_only_seed) = (Examples::default(), self.seed.is_some());
-        let swept = if self.out.is_none() {
-            let is_wanted = |result: &SeedResult| {
-                is_only_seed || Examples::is_notable(&acceptance.filter(result))
-            };
-            seeds::sweep(&executor, &settings.program, campaign, seeds, is_wanted, |result, run| {
-                if let Some(run) = run {
-                    let filtered = acceptance.filter(&result);
-                    examples.add(
-                        &filtered,
-                        Example { run, has_accepted_case: filtered.cases != result.cases },
-                    );
-                }
-                see(result)
-            })
+        let executor = settings.executor(self.jobs).until(&collector.runs);
+        let seeds = shard.seeds_in(&missing);
+        let ended = if self.out.is_some() && plan.cluster.is_none() {
+            campaign.run(&executor, seeds, |result| collector.see(result, None))
         } else {
-            campaign.run(&executor, seeds, see)
+            let only_seed = self.seed;
+            let is_wanted = |result: &SeedResult| {
+                only_seed == Some(result.seed) || Examples::is_notable(&acceptance.filter(result))
+            };
+            let see = |result, run| collector.see(result, run);
+            seeds::sweep(&executor, &settings.program, campaign, seeds, is_wanted, see)
         };
-        drop(progress);
-        written?;
-        is_interrupted(swept)?;
-        if failed_starts == Some(MAX_FAILED_STARTS) {
+        collector.finish(is_interrupted(ended)?)
+    }
+}
+
+impl Swept {
+    /// Begins with the results of a file, whose findings are not stored again.
+    fn resume(results: Results, acceptance: &Acceptance) -> Self {
+        let mut examples = Examples::default();
+        for result in results.clone().report().results() {
+            examples.add(&acceptance.filter(result), None);
+        }
+        Self { results, examples, ..Self::default() }
+    }
+}
+
+/// Receives the results of a sweep, and decides when it ends.
+struct Collector<'a> {
+    arguments: &'a SweepArguments,
+    test: &'a Test,
+    swept: Swept,
+    /// The file of `--out`, until a write fails.
+    file: Result<Option<SweepFile>, SweepFileError>,
+    progress: SearchProgress,
+    counts: Counts,
+    /// The identities of the failures that the progress has shown.
+    announced: BTreeSet<String>,
+    /// Counts the seeds of a cluster until one of them reaches its first operation.
+    failed_starts: Option<u32>,
+    first_seed: Option<u64>,
+    /// The seed of the latest result.
+    latest_seed: u64,
+    budget: Option<Budget>,
+    /// Set after the first seed or finding, so that repeated short budgets make progress.
+    deadline: Option<Deadline>,
+    runs: Cancel,
+}
+
+/// The new results, as the progress shows them.
+#[derive(Default)]
+struct Counts {
+    /// Those within the range and the shard.
+    requested: u64,
+    invalid: u64,
+}
+
+impl Collector<'_> {
+    fn see(&mut self, mut unfiltered: SeedResult, run: Option<UnstoredRun>) -> ControlFlow<()> {
+        let result = self.test.acceptance.filter(&unfiltered);
+        let is_new = !self.swept.results.missing(result.seed..result.seed + 1).is_empty();
+        self.latest_seed = result.seed;
+        self.swept.results.add(&mut unfiltered);
+        if let Ok(Some(file)) = &mut self.file
+            && let Err(error) = file.add(&unfiltered)
+        {
+            self.file = Err(error);
+        }
+        if is_new {
+            self.count(&result);
+            let has_progress =
+                self.first_seed == Some(result.seed) || Examples::is_finding(&result);
+            if has_progress && self.deadline.is_none() {
+                self.deadline = self.budget.map(|budget| budget.enforce(&self.runs));
+            }
+            let has_accepted_case = result.cases != unfiltered.cases;
+            let run = run.map(|run| Example::Unstored { run: Box::new(run), has_accepted_case });
+            self.add_example(&result, run);
+        }
+        let is_over = self.file.is_err()
+            || self.expired_deadline().is_some()
+            || (self.counts.invalid > 0 && self.arguments.stop_at_first)
+            || self.failed_starts == Some(MAX_FAILED_STARTS);
+        if is_over { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    }
+
+    fn count(&mut self, result: &SeedResult) {
+        let (Counts { requested, invalid }, seed) = (&mut self.counts, result.seed);
+        *requested += u64::from(self.arguments.seeds.contains(&seed) && self.test.shard.has(seed));
+        *invalid += u64::from(result.validity == Verdict::Invalid);
+        self.progress.show_with(*requested, *invalid, self.budget.map(Budget::left));
+        self.swept.done += 1;
+        self.failed_starts = self.failed_starts.filter(|_| result.operations == 0).map(|it| it + 1);
+    }
+
+    /// Announces and stores the seed at once, if its row or failure is new.
+    fn add_example(&mut self, result: &SeedResult, run: Option<Example>) {
+        let (Test { settings, acceptance, .. }, seed) = (self.test, result.seed);
+        let is_first = run.is_some() && self.swept.examples.add(result, run);
+        let failure = result.failure.as_ref().map(Failure::identity);
+        if failure.is_some_and(|failure| self.announced.insert(failure)) || is_first {
+            self.note(&format!("seed {seed}: {}", escape(&result.sentence)));
+        }
+        if !is_first {
+            return;
+        }
+        match self.swept.examples.store_now(seed, settings, acceptance) {
+            Ok(Some(path)) => self.note(&format!("seed {seed}: stored in {path}")),
+            Ok(None) => {}
+            Err(error) => {
+                output::note(&format!("warning: seed {seed} is not stored: {error}"));
+                self.swept.store_error = Some(error);
+            }
+        }
+    }
+
+    fn note(&self, line: &str) {
+        if !self.arguments.quiet {
+            output::note(line);
+        }
+    }
+
+    fn expired_deadline(&self) -> Option<&Deadline> {
+        self.deadline.as_ref().filter(|_| self.budget.is_some_and(|it| it.left().is_zero()))
+    }
+
+    fn finish(self, is_canceled: bool) -> Result<Swept, CliError> {
+        let expiry = self.expired_deadline().map(|&Deadline { overrun, .. }| {
+            let earlier = self.swept.results.missing(self.arguments.seeds.start..self.latest_seed);
+            let is_within_batch = self.test.shard.count_in(&earlier) > 0;
+            Expiry { overrun, has_abandoned_seed: is_canceled || is_within_batch }
+        });
+        if let Some(file) = self.file?.filter(|_| !signals::cancel().is_canceled()) {
+            file.finish()?;
+        }
+        if self.failed_starts == Some(MAX_FAILED_STARTS) {
             output::note(&format!(
                 "The sweep stopped, because its first {MAX_FAILED_STARTS} seeds ran no operation. \
                  To see the servers' logs, run `{}` with the same cluster.",
                 shell::own("test")
             ));
         }
-        Ok(Swept { results, done, examples, is_out_of_time })
-    }
-
-    /// Stores the examples, and prints the report.
-    pub(super) fn report(&self, test: &Test, swept: Swept) -> Result<ExitStatus, CliError> {
-        let Test { plan, campaign, settings, acceptance, .. } = test;
-        let Swept { mut results, done, examples, is_out_of_time } = swept;
-        let (executor, missing) =
-            (settings.executor(self.jobs), results.missing(self.seeds_of_shard()?));
-        let rest = missing.first().map_or(self.seeds.end, |it| it.start)..self.seeds.end;
-        let required = campaign.first_pass();
-        let shortfall =
-            missing.iter().map(|it| it.end.min(required).saturating_sub(it.start)).sum();
-        let (seeds, skipped) = match is_out_of_time || self.is_endless() {
-            // An interrupted seed keeps the sweep from being valid.
-            true => {
-                (self.seeds.start..rest.start, u64::from(executor.check().is_err()).max(shortfall))
-            }
-            false => (self.seeds.clone(), total(&missing)),
-        };
-        let notes = acceptance.apply_to(&mut results);
-        let report = results.report().with_skipped(skipped);
-        let reused = report.results().len() - done as usize;
-        let mut summary =
-            Summary::of_sweep(&plan.workload, &seeds, &report, campaign.roster(), reused);
-        summary.details.extend(self.seed.is_none().then_some(notes));
-        if self.out.is_none() {
-            let grids = campaign.grids();
-            summary.store = (!grids.is_empty()).then(|| settings.store.clone());
-            summary.add_page(&report, grids, Some(&settings.argv));
-        }
-        summary.print_details(self.format)?;
-        summary.store_runs(examples.by_seed(), |it| it.store(settings, acceptance), self.format)?;
-        match &plan.cluster {
-            Some(_) if self.shard.is_some() => summary.withhold_rows(&settings.store),
-            Some(file) => summary.offer_rows(file.path.clone(), seeds, &settings.store),
-            None => {}
-        }
-        // These sweeps have not stored all their failures.
-        if self.out.is_some() || executor.check().is_err() {
-            self.format.print_prose(&replay_commands(&report, &settings.argv))?;
-        }
-        if is_out_of_time && !rest.is_empty() {
-            let reason = budget::shortfall(shortfall).filter(|_| report.groups().is_empty());
-            self.format.print_prose(&reason.unwrap_or_default())?;
-            let advice = budget::continuation(&settings.argv, &rest, self.out.is_some());
-            self.format.print_prose(&advice)?;
-        }
-        if executor.check().is_err() {
-            output::note("The sweep was interrupted.");
-        }
-        summary.publish(self.format)?;
-        executor.check()?;
-        Ok(ExitStatus::of(summary.validity))
-    }
-
-    /// Ends a sweep whose probe was interrupted.
-    pub(super) fn report_no_seeds(&self, plan: &Plan) -> Result<ExitStatus, CliError> {
-        output::note("The sweep was interrupted.");
-        if !self.is_endless() {
-            let report = Results::default().report().with_skipped(total(&[self.seeds_of_shard()?]));
-            Summary::of_sweep(&plan.workload, &self.seeds, &report, Roster::default(), 0)
-                .publish(self.format)?;
-        }
-        Err(ExecuteError::Canceled.into())
+        Ok(Swept { expiry, ..self.swept })
     }
 }

@@ -186,6 +186,10 @@ impl<'a> Summary<'a> {
         store: impl Fn(Example) -> Result<execution::Report, CliError>,
         format: Format,
     ) -> Result<(), CliError> {
+        let store = |run: Example| match run.is_stored() {
+            true => store(run).map(Some),
+            false => store_unless_interrupted(|| store(run)),
+        };
         // A row's example is its first seed, which need not be the shortest of its group.
         for GroupSummary { group, .. } in self.failures.iter_mut().chain(&mut self.doubts) {
             let stored = group.seeds.iter().position(|seed| runs.contains_key(seed));
@@ -198,9 +202,7 @@ impl<'a> Summary<'a> {
         runs.sort_by_key(|(seed, _)| rows.iter().position(|it| it.seeds[0] == *seed).map(Reverse));
         let mut lines = BTreeMap::new();
         for (seed, run) in runs {
-            let Some(report) = store_unless_interrupted(|| store(run))? else {
-                break;
-            };
+            let Some(report) = store(run)? else { continue };
             let mut kind = "valid";
             if let Some(doubt) = self.doubts.iter_mut().find(|it| it.group.seeds[0] == seed) {
                 doubt.link(&report);
@@ -219,11 +221,9 @@ impl<'a> Summary<'a> {
             format.print_prose(&(String::from_iter(lines.into_values()) + "\n"))?;
         }
         for (failure, run) in self.failures.iter_mut().zip(failed) {
-            let Some(run) = run else { continue };
-            failure.store(&format!("seed {}", failure.group.seeds[0]), format, || store(run))?;
-            if let Some(directory) = &failure.directory {
-                link_rows(&mut self.cases.rows, failure.group.seeds[0], directory);
-            }
+            let Some(report) = run.map_or(Ok(None), store)? else { continue };
+            failure.offer(&format!("seed {}", failure.group.seeds[0]), format, &report)?;
+            link_rows(&mut self.cases.rows, failure.group.seeds[0], &report.directory);
         }
         Ok(())
     }
@@ -395,10 +395,18 @@ impl GroupSummary {
         format: Format,
         store: impl FnOnce() -> Result<execution::Report, CliError>,
     ) -> Result<(), CliError> {
-        let Some(report) = store_unless_interrupted(store)? else { return Ok(()) };
-        self.link(&report);
+        store_unless_interrupted(store)?.map_or(Ok(()), |report| self.offer(name, format, &report))
+    }
+
+    fn offer(
+        &mut self,
+        name: &str,
+        format: Format,
+        report: &execution::Report,
+    ) -> Result<(), CliError> {
+        self.link(report);
         if report.directory.join(files::WITHOUT_FAULTS).exists() {
-            let steps = screen::key_steps(&report, format.columns());
+            let steps = screen::key_steps(report, format.columns());
             format.print_prose(&format!("What happened in {name}:\n{steps}\n"))?;
         }
         let directory = shell::path(&report.directory);

@@ -1,0 +1,77 @@
+//! Shows the progress of a cluster's probe, and estimates the plan's time from its runs.
+
+use std::any::Any;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use glomers_workbench::executor::{Executor, Nodes};
+use glomers_workbench::internal::{Limits, ProbeError, Subject, probe};
+use glomers_workbench::plan::Plan;
+use glomers_workbench::run::RunError;
+use glomers_workbench::run::cluster::Hosting;
+
+use super::SweepArguments;
+use crate::cli::settings::Settings;
+use crate::cli::terminal::bar::Bar;
+use crate::cli::terminal::search::SearchProgress;
+use crate::platform::clock::Stopwatch;
+use crate::platform::signals;
+use crate::store::run_directory::manifest::NodeProgram;
+
+impl SweepArguments {
+    /// Also returns the mean real time of the probe's runs, if it shows their progress.
+    pub(super) fn probe(
+        &self,
+        plan: &Plan,
+        limits: &Limits,
+        settings: &Settings,
+    ) -> Result<(Subject, Option<Duration>), ProbeError> {
+        if self.quiet || plan.cluster.is_none() {
+            let _bar = (!self.quiet)
+                .then(|| Bar::new("sweep", None, "probing for threads, files and requests"));
+            return Ok((probe(plan, limits, &settings.executor(self.jobs))?, None));
+        }
+        let progress = SearchProgress::new("sweep", "probe run", None, false);
+        let runs = Arc::new(Mutex::new(FinishedRuns { progress, count: 0, time: Duration::ZERO }));
+        let nodes = TimedNodes { program: &settings.program, runs };
+        let executor = Executor::parallel(&nodes, settings.mode, self.jobs);
+        let subject = probe(plan, limits, &executor.until(signals::cancel()))?;
+        let runs = nodes.runs.lock().unwrap_or_else(PoisonError::into_inner);
+        Ok((subject, runs.time.checked_div(runs.count)))
+    }
+}
+
+struct FinishedRuns {
+    progress: SearchProgress,
+    count: u32,
+    time: Duration,
+}
+
+struct TimedNodes<'a> {
+    program: &'a NodeProgram,
+    runs: Arc<Mutex<FinishedRuns>>,
+}
+
+impl Nodes for TimedNodes<'_> {
+    fn host(&self, plan: &Plan) -> Result<(Hosting, Box<dyn Any>), RunError> {
+        let (hosting, guard) = self.program.host(plan)?;
+        let timer = RunTimer { stopwatch: Stopwatch::start(), runs: Arc::clone(&self.runs) };
+        Ok((hosting, Box::new((guard, timer))))
+    }
+}
+
+/// Counts its run when it is dropped.
+struct RunTimer {
+    stopwatch: Stopwatch,
+    runs: Arc<Mutex<FinishedRuns>>,
+}
+
+impl Drop for RunTimer {
+    fn drop(&mut self) {
+        let mut runs = self.runs.lock().unwrap_or_else(PoisonError::into_inner);
+        let FinishedRuns { progress, count, time } = &mut *runs;
+        *count += 1;
+        *time += self.stopwatch.elapsed();
+        progress.show(u64::from(*count));
+    }
+}

@@ -1,0 +1,89 @@
+//! The end of a sweep: its stored runs, its verdict, and how to continue.
+
+use glomers_workbench::executor::ExecuteError;
+use glomers_workbench::internal::Roster;
+use glomers_workbench::plan::Plan;
+use glomers_workbench::search::sweep::Results;
+
+use super::run::{Swept, Test};
+use super::summary::Summary;
+use super::{SweepArguments, budget, replay_commands};
+use crate::cli::error::CliError;
+use crate::cli::exit::ExitStatus;
+use crate::cli::terminal::output;
+use crate::store::sweep_file::shard::Shard;
+
+impl SweepArguments {
+    /// Stores the examples, and prints the report.
+    pub(super) fn report(&self, test: &Test, swept: Swept) -> Result<ExitStatus, CliError> {
+        let Test { plan, campaign, settings, acceptance, shard, .. } = test;
+        let Swept { mut results, done, examples, expiry, store_error } = swept;
+        let (executor, missing) =
+            (settings.executor(self.jobs), results.missing(self.seeds.clone()));
+        let rest = shard.seeds_in(&missing).next().unwrap_or(self.seeds.end)..self.seeds.end;
+        let first_pass = self.seeds.start..campaign.first_pass().min(self.seeds.end);
+        let shortfall = shard.count_in(&results.missing(first_pass));
+        let (seeds, skipped) = match expiry.is_some() || self.is_endless() {
+            // An interrupted seed keeps the sweep from being valid.
+            true => {
+                (self.seeds.start..rest.start, u64::from(executor.check().is_err()).max(shortfall))
+            }
+            false => (self.seeds.clone(), shard.count_in(&missing)),
+        };
+        let notes = acceptance.apply_to(&mut results);
+        let report = results.report().with_skipped(skipped);
+        let reused = report.results().len() - done as usize;
+        let mut summary =
+            Summary::of_sweep(&plan.workload, &seeds, &report, campaign.roster(), reused);
+        summary.details.extend(self.seed.is_none().then_some(notes));
+        if self.out.is_none() {
+            let grids = campaign.grids();
+            summary.store = (!grids.is_empty()).then(|| settings.store.clone());
+            summary.add_page(&report, grids, Some(&settings.argv));
+        }
+        summary.print_details(self.format)?;
+        if self.out.is_none() {
+            store_error.map_or(Ok(()), Err)?;
+            examples.finish(&settings.store, |runs| {
+                summary.store_runs(runs, |it| it.store(settings, acceptance), self.format)
+            })?;
+        }
+        match &plan.cluster {
+            Some(_) if self.shard.is_some() => summary.withhold_rows(&settings.store),
+            Some(file) => summary.offer_rows(file.path.clone(), seeds, &settings.store),
+            None => {}
+        }
+        // These sweeps have not stored all their failures.
+        if self.out.is_some() || executor.check().is_err() {
+            self.format.print_prose(&replay_commands(&report, &settings.argv))?;
+        }
+        if let Some(expiry) = expiry.filter(|_| !rest.is_empty()) {
+            let reason = budget::shortfall(shortfall).filter(|_| report.groups().is_empty());
+            self.format.print_prose(&reason.unwrap_or_default())?;
+            let advice = budget::continuation(&settings.argv, &rest, self.out.is_some());
+            self.format.print_prose(&(expiry.describe(rest.start) + &advice))?;
+        }
+        if executor.check().is_err() {
+            output::note("The sweep was interrupted.");
+        }
+        summary.publish(self.format)?;
+        executor.check()?;
+        Ok(ExitStatus::of(summary.validity))
+    }
+
+    /// Ends a sweep whose probe was interrupted.
+    pub(super) fn report_no_seeds(
+        &self,
+        plan: &Plan,
+        shard: Shard,
+    ) -> Result<ExitStatus, CliError> {
+        output::note("The sweep was interrupted.");
+        if !self.is_endless() {
+            let skipped = shard.count_in(std::slice::from_ref(&self.seeds));
+            let report = Results::default().report().with_skipped(skipped);
+            Summary::of_sweep(&plan.workload, &self.seeds, &report, Roster::default(), 0)
+                .publish(self.format)?;
+        }
+        Err(ExecuteError::Canceled.into())
+    }
+}
