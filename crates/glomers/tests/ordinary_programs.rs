@@ -45,6 +45,26 @@ fn a_fresh_checkout_gives_the_runs_of_a_used_one() {
 
 #[test]
 #[ignore = "needs Python"]
+fn bytecode_does_not_depend_on_the_modules_that_were_compiled_before() {
+    let Some(sandbox) = project() else { return };
+    sandbox.write("broken.py", "def");
+    // A name interns its string, and bytecode records whether a constant is interned.
+    sandbox.write("name.py", "é = 1");
+    sandbox.write("constant.py", "TEXT = 'é'; FOUND = TEXT in {'one', 'two', 'three', 'four'}");
+    let bytecode_after = |imports: &str| {
+        let print = "import sys, constant\n\
+            print('bytecode', open(constant.__spec__.cached, 'rb').read().hex(), file=sys.stderr)";
+        sandbox.write("helper.py", format!("{imports}\n{print}"));
+        run_node(&sandbox, "venv/bin/python");
+        let log = sandbox.read("node-logs/n0.log");
+        log.lines().find_map(|line| line.split_once("bytecode ")).unwrap().1.to_owned()
+    };
+    let alone = bytecode_after("");
+    assert_eq!(bytecode_after("try: import broken\nexcept SyntaxError: import name"), alone);
+}
+
+#[test]
+#[ignore = "needs Python"]
 fn an_interpreter_keeps_its_virtual_environment_also_behind_a_shim() {
     let Some(sandbox) = project() else { return };
     let library = fs::read_dir(sandbox.path().join("venv/lib")).unwrap().next().unwrap().unwrap();

@@ -43,7 +43,8 @@ pub(super) fn provide(
     }
     let Ok(text) = fs::read(as_path(&source.real)) else { return Ok(None) };
     let has_traps = tree.program.has_virtual_counter;
-    Ok(module.compile(&interpreter, as_path(&source.visible), &text, stamp, |command| {
+    let compilers = &mut tree.private_machine().compilers;
+    Ok(module.compile(compilers, &interpreter, as_path(&source.visible), &text, stamp, |command| {
         // The compiler would inherit the traps.
         arch::set_own_traps(false);
         let child = spawn(command);

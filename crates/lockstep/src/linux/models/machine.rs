@@ -26,6 +26,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use nix::sys::statvfs::statvfs;
 
+use self::bytecode::Compilers;
 use self::inodes::{Inodes, Volume, VolumeChanges};
 use self::listing::Order;
 use self::objects::Objects;
@@ -54,6 +55,7 @@ pub(crate) struct PrivateMachine {
     pub(crate) outside: OutsideFiles,
     pub(crate) order: Order,
     pub(crate) objects: Objects,
+    pub(crate) compilers: Compilers,
     /// Precedes the names of its abstract Unix sockets, unless those are the real machine's.
     pub(crate) socket_prefix: Option<[u8; 8]>,
     /// Whether it has its own system folders, and one user who is not root owns all its copies.
@@ -149,6 +151,7 @@ impl PrivateMachine {
             outside: OutsideFiles::new(authors, &machine.folders.role, &working),
             order: Order::new(program.seed),
             objects: Objects::default(),
+            compilers: Compilers::default(),
             socket_prefix: system.map(|_| socket_prefix(&scratch)),
             has_one_user: system.is_some() && !matches!(owner, Owner::Original),
             modifications: 0,

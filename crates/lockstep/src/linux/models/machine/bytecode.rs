@@ -5,31 +5,30 @@
 //! outside the run, once for this process, and kept in memory. PEP 3147, 488 and 552 have the names
 //! and the header of these files.
 
+mod compiler;
+
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::io::{self, Read, Write};
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command};
 use std::sync::{Arc, Mutex, OnceLock};
 
+use self::compiler::{Compiler, Input};
 use super::lock;
 
 pub(crate) const FOLDER: &str = "__pycache__";
-
-/// Prints the magic number and the code. It imports only built-in modules, to start quickly.
-const COMPILER: &str = "\
-import sys, marshal, _frozen_importlib_external as loader
-_, path, tag, level = sys.argv
-assert tag == sys.implementation.cache_tag
-code = compile(sys.stdin.buffer.read(), path, 'exec', dont_inherit=True, optimize=int(level))
-sys.stdout.buffer.write(loader.MAGIC_NUMBER + marshal.dumps(code))";
 
 /// The output of the compiler, if it has succeeded.
 type Compiled = Arc<OnceLock<Option<Vec<u8>>>>;
 
 /// The modification time of a source in seconds, and its length.
 pub(crate) type Stamp = [u32; 2];
+
+/// A machine's running compilers, by their interpreters. Each starts when it is first needed.
+#[derive(Debug, Default)]
+pub(crate) struct Compilers(BTreeMap<PathBuf, Compiler>);
 
 /// The parts of a path such as `app/__pycache__/models.cpython-311.opt-1.pyc`.
 pub(crate) struct Module<'a> {
@@ -65,6 +64,7 @@ impl<'a> Module<'a> {
     /// The content of its file. `None` if the source has an error, which the program then reports.
     pub(crate) fn compile(
         &self,
+        compilers: &mut Compilers,
         interpreter: &Path,
         source: &Path,
         text: &[u8],
@@ -72,17 +72,16 @@ impl<'a> Module<'a> {
         spawn: impl FnOnce(&mut Command) -> io::Result<Child>,
     ) -> Option<Vec<u8>> {
         static KNOWN: Mutex<BTreeMap<u64, Compiled>> = Mutex::new(BTreeMap::new());
+        let input = Input { source, tag: self.tag, optimization: self.optimization, text };
         let mut hasher = DefaultHasher::new();
-        (self.tag, self.optimization, source, text).hash(&mut hasher);
+        input.hash(&mut hasher);
         let compiled = Arc::clone(lock(&KNOWN).entry(hasher.finish()).or_default());
         let output = compiled.get_or_init(|| {
-            let mut command = Command::new(interpreter);
-            command.args(["-ISBc", COMPILER]).arg(source).args([self.tag, self.optimization]);
-            command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
-            let mut child = spawn(&mut command).ok()?;
-            let written = child.stdin.take()?.write_all(text);
-            let output = child.wait_with_output().ok()?;
-            (written.is_ok() && output.status.success()).then_some(output.stdout)
+            let start = || spawn(&mut Compiler::command(interpreter)).ok().map(Compiler);
+            let mut compiler = compilers.0.remove(interpreter).or_else(start)?;
+            let output = compiler.compile(&input)?;
+            compilers.0.insert(interpreter.to_owned(), compiler);
+            Some(output)
         });
         let (magic, code) = output.as_ref()?.split_at_checked(4)?;
         Some([magic, &[0; 4], stamp.map(u32::to_le_bytes).as_flattened(), code].concat())
