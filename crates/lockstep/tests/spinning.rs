@@ -13,7 +13,7 @@ fn spinner(name: &str) -> Program {
 #[test]
 fn a_loop_that_polls_a_flag_ends_in_the_same_way_each_time() {
     within_limit(|| {
-        for name in ["flag", "signal"] {
+        for name in ["flag", "signal", "computation"] {
             let first = run(&spinner(name));
             assert_eq!(first.stdout, "done\n");
             assert_eq!(first.notices, []);

@@ -40,7 +40,11 @@ int main(int count, char **arguments) {
   const char *name = count > 1 ? arguments[1] : "";
   pthread_t thread;
   if (!strcmp(name, "lock")) share_a_lock();
-  if (!strcmp(name, "flag") || !strcmp(name, "counter")) {
+  if (!strcmp(name, "computation")) {
+    for (volatile long i = 0; i < 100000000; i++) {
+    }
+  }
+  if (!strcmp(name, "flag") || !strcmp(name, "computation") || !strcmp(name, "counter")) {
     pthread_create(&thread, NULL, set_flag_later, NULL);
   }
   if (!strcmp(name, "signal")) {

@@ -25,8 +25,11 @@ use crate::outcome::Notice;
 const FIRST_INTERVAL: Duration = Duration::from_millis(20);
 const EAGER_INTERVAL: Duration = Duration::from_micros(200);
 const EAGER_FOR_NS: u64 = 1_000_000_000;
+/// Each probe that finds no loop doubles the first interval, up to this many times. A program that
+/// computes in bursts then skips the shortest probes, and the next one proves all that they would.
+const MAX_DOUBLINGS: u32 = 2;
 /// A probe may execute one instruction per this much of the thread's own CPU time. A step takes
-/// about 10 µs, so probes slow a long computation by less than a tenth.
+/// 10 to 50 µs.
 const CPU_TIME_PER_STEP: Duration = Duration::from_micros(300);
 const STEPS: std::ops::RangeInclusive<usize> = 48..=50_000;
 /// The fractions of the budget after which a tight loop, and any other code, is preempted.
@@ -50,7 +53,7 @@ pub(super) fn probe_interval(tree: &Tree, id: Id) -> Duration {
             cpu_time.min(tree.program.budget / OTHER_FRACTION / 4).max(EAGER_INTERVAL)
         }
         None if has_spun => EAGER_INTERVAL,
-        None => FIRST_INTERVAL,
+        None => FIRST_INTERVAL * (1 << tree.spinning.fruitless_probes.min(MAX_DOUBLINGS)),
     }
 }
 
@@ -100,10 +103,12 @@ pub(super) fn examine(tree: &mut Tree, id: Id) -> Handled {
             slice.mul_f64(1.0 + streak.cpu_time.div_duration_f64(SLOWDOWN)).as_nanos() as u64
         })
     } else {
+        tree.spinning.fruitless_probes = tree.spinning.fruitless_probes.saturating_add(1);
         ptrace::resume(tid, Until::Trap)?;
         return Ok(Flow::Runs(id));
     };
     tree.counters.loop_stops += 1;
+    tree.spinning.fruitless_probes = 0;
     tree.spinning.looped_at_ns = Some(tree.clock.now_ns);
     tree.tasks.thread_mut(id).spin.has_looped = true;
     let wait = match tree.spinning.workload.add(CALLS_PER_STOP) {

@@ -26,6 +26,8 @@ use super::{Tid, sys};
 /// before. A thread that is asleep for this long is blocked.
 const TICK: Duration = Duration::from_millis(10);
 const SHORTEST_TICK: Duration = Duration::from_micros(100);
+/// The kernel updates the CPU time of a running process at least this often.
+const CPU_TIME_RESOLUTION: Duration = Duration::from_millis(10);
 /// After this long without a thread to watch, the watchdog sleeps until there is one.
 const IDLE: Duration = Duration::from_millis(500);
 
@@ -170,18 +172,25 @@ fn tick(limit: Duration) -> Duration {
     limit.clamp(SHORTEST_TICK, TICK)
 }
 
+/// Whether a thread has reached its limit. The time in which it has waited for a CPU doesn't count,
+/// unless the limit is too short to measure.
+fn has_run_for(limit: Duration, elapsed: Duration, cpu_time: impl FnOnce() -> Duration) -> bool {
+    elapsed >= limit && (limit < CPU_TIME_RESOLUTION || cpu_time() >= limit)
+}
+
 impl Shared {
     fn run(&self) {
         let (mut last_turn, mut since) = (0, Instant::now());
-        let mut asleep_since = None;
+        let (mut asleep_since, mut cpu_before) = (None, Duration::ZERO);
         while !self.is_over.load(Ordering::SeqCst) {
             let turn = self.turn.load(Ordering::SeqCst);
+            let process = self.process.load(Ordering::Relaxed);
             let tracee = self.tracee.load(Ordering::Relaxed);
             let limit = Duration::from_micros(self.limit_us.load(Ordering::Relaxed));
             if turn != last_turn {
                 (last_turn, since, asleep_since) = (turn, Instant::now(), None);
+                cpu_before = cpu_time(process);
             } else if tracee != 0 {
-                let process = self.process.load(Ordering::Relaxed);
                 asleep_since =
                     is_asleep(process, tracee).then(|| asleep_since.unwrap_or_else(Instant::now));
                 let interrupt = *self.interrupt.lock().unwrap_or_else(PoisonError::into_inner);
@@ -189,7 +198,8 @@ impl Shared {
                 if is_blocked {
                     self.blocked_turn.store(turn, Ordering::SeqCst);
                 }
-                let is_late = asleep_since.is_none() && since.elapsed() >= limit;
+                let used = || cpu_time(process).saturating_sub(cpu_before);
+                let is_late = asleep_since.is_none() && has_run_for(limit, since.elapsed(), used);
                 let is_due = is_blocked || is_late || interrupt.is_some_and(is_set);
                 if is_due && self.turn.load(Ordering::SeqCst) == turn {
                     nudge(process, tracee);
@@ -207,5 +217,18 @@ impl Shared {
         if length <= TICK || self.turn.load(Ordering::SeqCst) == turn {
             thread::park_timeout(length);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn waiting_for_a_cpu_counts_only_toward_a_short_limit() {
+        let ms = Duration::from_millis;
+        assert!(!has_run_for(ms(20), ms(100), || ms(5)));
+        assert!(has_run_for(ms(20), ms(100), || ms(20)));
+        assert!(has_run_for(ms(1), ms(1), || ms(0)));
     }
 }

@@ -124,6 +124,8 @@ pub(crate) struct Spinning {
     pub(crate) looped_at_ns: Option<u64>,
     /// The number of instructions in the longest such loop.
     pub(crate) longest_loop: usize,
+    /// How many probes in a row have found no such loop.
+    pub(crate) fruitless_probes: u32,
     pub(crate) has_preempted: bool,
     pub(crate) rng: Rng,
 }
@@ -175,6 +177,7 @@ impl Spinning {
             since_ns: None,
             looped_at_ns: None,
             longest_loop: 0,
+            fruitless_probes: 0,
             has_preempted: false,
             rng: Rng::new(seed, Stream::Spins),
         }
