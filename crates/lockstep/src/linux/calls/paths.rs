@@ -13,7 +13,7 @@ use crate::linux::kernel::{Result, optional, procfs};
 use crate::linux::models::disk::{Edit, WHOLE_FILE};
 use crate::linux::models::handle::{FileKey, key_of};
 use crate::linux::models::machine::inodes::{Volume, nanoseconds};
-use crate::linux::models::machine::paths::{Intent, Resolved, as_path};
+use crate::linux::models::machine::paths::{Intent, PROCESSES, Resolved, as_path, below};
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::spinning::count_query;
 use crate::linux::state::syncs::track;
@@ -290,6 +290,11 @@ pub(super) fn readlink(tree: &mut Tree, request: &mut Request, argument: PathArg
             return return_target(request, buffer, format!("{process}/task/{id}").as_bytes());
         }
         _ => {}
+    }
+    // `realpath` tries every directory of a path, and there is no target to translate. But in
+    // `/proc`, links count as directories too.
+    if found.is_some_and(|it| it.is_directory && below(&it.real, PROCESSES).is_none()) {
+        return Ok(Action::Execute);
     }
     let mut address = request.argument(buffer);
     if (request.int(buffer + 1) as usize) < REAL_TARGET_BYTES {

@@ -7,6 +7,8 @@ use nix::libc;
 use nix::sys::stat::makedev;
 
 use super::lookup::{PathArgument, locate};
+use crate::linux::kernel::procfs;
+use crate::linux::models::machine::PrivateMachine;
 use crate::linux::models::machine::inodes::{Volume, timespec};
 use crate::linux::models::machine::paths::{Intent, PROCESSES, below};
 use crate::linux::models::machine::statistics::{DISK_BYTES, FREE_DISK_BYTES};
@@ -30,9 +32,18 @@ pub(super) fn stat(
             count_query(tree, request, &found.visible).unwrap_or(finish)
         }
         Some(found) if below(&found.real, PROCESSES).is_some() => finish,
-        None if machine.may_have_own_descriptors || argument.descriptor(request) < 0 => finish,
+        None if may_be_own(machine, request, argument.descriptor(request)) => finish,
         _ => Action::Execute,
     })
+}
+
+/// Whether the status of an open file may be virtual. Finding out is cheaper than a second stop.
+fn may_be_own(machine: &PrivateMachine, request: &Request, descriptor: i32) -> bool {
+    let is_real = || {
+        procfs::file_status(request.tid(), descriptor)
+            .is_ok_and(|file| machine.inodes.get((file.st_dev, file.st_ino)).is_none())
+    };
+    descriptor < 0 || machine.may_have_own_descriptors && !is_real()
 }
 
 /// The size of a file, and the number of its sectors.
