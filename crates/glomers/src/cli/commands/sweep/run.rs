@@ -4,6 +4,7 @@
 //! result may be outside the range or the shard, and may arrive twice.
 
 use std::collections::BTreeSet;
+use std::fs;
 use std::ops::{ControlFlow, Range};
 
 use glomers_protocol::text::escape;
@@ -54,12 +55,14 @@ pub(super) struct Swept {
 }
 
 impl SweepArguments {
-    /// The seeds that a verdict on all shards needs. With a budget, those are the first pass and
-    /// each shard's first seed.
+    /// The seeds that a verdict on all shards needs. With a budget, those are the first pass.
     fn required_seeds(&self, test: &Test) -> Range<u64> {
         let Range { start, end } = self.seeds;
-        let least = test.campaign.first_pass().max(start + test.shard.count);
-        start..if self.budget.is_some() { least.min(end) } else { end }
+        start..if self.budget.is_some() {
+            test.campaign.first_pass().clamp(start, end)
+        } else {
+            end
+        }
     }
 
     fn open_file(&self, test: &Test) -> Result<(Option<SweepFile>, Results), CliError> {
@@ -106,7 +109,15 @@ impl SweepArguments {
                 only_seed == Some(result.seed) || Examples::is_notable(&acceptance.filter(result))
             };
             let see = |result, run| collector.see(result, run);
-            seeds::sweep(&executor, &settings.program, campaign, seeds, is_wanted, see)
+            // Creating the store during a run would change the modification time of the project's
+            // directory, which Python's imports react to.
+            let is_store_new = fs::create_dir(&settings.store).is_ok();
+            let ended = seeds::sweep(&executor, &settings.program, campaign, seeds, is_wanted, see);
+            if is_store_new && self.shard.is_none() {
+                // This fails unless it is still empty.
+                let _ = fs::remove_dir(&settings.store);
+            }
+            ended
         };
         collector.finish(is_interrupted(ended)?)
     }
