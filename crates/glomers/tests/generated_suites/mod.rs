@@ -9,5 +9,6 @@ mod cases;
 mod choices;
 mod format;
 mod project;
+mod same_rows;
 mod seeds;
 mod shop;

@@ -12,6 +12,9 @@ use crate::support::{Ended, Sandbox, compile, has_virtual_time, workbench_progra
 /// The absolute path of another build of `glomers` to test.
 const PROGRAM: &str = "GLOMERS_PROGRAM";
 
+/// The options of a sweep that has only the planned faults at requests and syncs.
+pub(super) const POINTS: &str = "--strategy points";
+
 /// The meaning of a command's exit status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Verdict {
@@ -29,13 +32,20 @@ pub(super) struct Sweep {
     /// The rows that are wrong or need review.
     pub(super) rows: Vec<Row>,
     pub(super) report: String,
-    results: Value,
+    pub(super) results: Value,
 }
 
 impl Sweep {
-    /// How many seeds it takes to try all planned runs.
-    pub(super) fn seeds_needed(&self) -> Result<u64, CommandError> {
-        self.results["coverage"]["seeds-needed"].as_u64().ok_or(CommandError)
+    /// A count below the key `coverage`, such as `batches/boots`.
+    pub(super) fn coverage(&self, path: &str) -> Result<u64, CommandError> {
+        let count = self.results.pointer(&format!("/coverage/{path}"));
+        count.and_then(Value::as_u64).ok_or(CommandError)
+    }
+
+    /// The seeds after the batches. With [`POINTS`], they have each planned fault alone.
+    pub(super) fn single_seeds(&self) -> Result<Range<u64>, CommandError> {
+        let start = self.coverage("seeds-needed")?;
+        Ok(start..start + self.coverage("planned-runs/known")?)
     }
 
     pub(super) fn has_accepted_result(&self) -> bool {
@@ -100,6 +110,8 @@ pub(super) struct Project {
     sandbox: Sandbox,
     /// Each cluster file, and each command with its report.
     transcript: fs::File,
+    /// The number of threads of a sweep.
+    pub(super) jobs: usize,
 }
 
 impl Project {
@@ -108,7 +120,7 @@ impl Project {
         fs::hard_link(program.build.path().join(program.name), sandbox.path().join(program.name))
             .expect("both are temporary files");
         let transcript = fs::File::create(sandbox.path().join("transcript.txt")).expect("writable");
-        Self { sandbox, transcript }
+        Self { sandbox, transcript, jobs: 1 }
     }
 
     pub(super) fn path(&self) -> &Path {
@@ -128,8 +140,18 @@ impl Project {
         writeln!(&self.transcript, "$ cat cluster.toml\n{text}").expect("writable");
     }
 
-    pub(super) fn sweep(&self, seeds: Range<u64>, options: &str) -> Result<Sweep, CommandError> {
-        let ended = self.sweep_with(&format!("--seeds {seeds:?} --format json {options}"));
+    pub(super) fn read(&self, file: &str) -> String {
+        fs::read_to_string(self.path().join(file)).expect("readable")
+    }
+
+    /// Without `seeds`, it sweeps the whole plan and one round of the random strategies.
+    pub(super) fn sweep(
+        &self,
+        seeds: impl Into<Option<Range<u64>>>,
+        options: &str,
+    ) -> Result<Sweep, CommandError> {
+        let seeds = seeds.into().map(|seeds| format!("--seeds {seeds:?} ")).unwrap_or_default();
+        let ended = self.sweep_with(&format!("{seeds}--format json {options}"));
         let results: Value = ended.stdout.parse().map_err(|_| CommandError)?;
         let rows = results["rows"].as_array().into_iter().flatten().map(Row::parse).collect();
         Ok(Sweep { verdict: verdict(&ended)?, rows, report: ended.stderr, results })
@@ -149,12 +171,12 @@ impl Project {
         self.succeed(&format!("keep {} --max-seeds 2", row.run.as_ref().ok_or(CommandError)?))
     }
 
-    pub(super) fn replay_regressions(&self) -> Result<Verdict, CommandError> {
-        verdict(&self.glomers("replay regressions"))
+    pub(super) fn replay(&self, folder: &str) -> Result<Verdict, CommandError> {
+        verdict(&self.glomers(&format!("replay {folder}")))
     }
 
     fn sweep_with(&self, options: &str) -> Ended {
-        self.glomers(&format!("sweep cluster.toml -j 1 {options}"))
+        self.glomers(&format!("sweep cluster.toml -j {} {options}", self.jobs))
     }
 
     fn succeed(&self, line: &str) -> Result<(), CommandError> {

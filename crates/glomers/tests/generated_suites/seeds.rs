@@ -19,7 +19,7 @@ pub(super) fn check_each<Scenario: Debug, Pass: Debug + Ord, Violation: Debug + 
     program: &Program,
     seeds: Range<u64>,
     generate: fn(u64) -> Scenario,
-    check: fn(&Project, &Scenario) -> Result<Pass, Violation>,
+    check: impl Fn(&Project, &Scenario) -> Result<Pass, Violation>,
 ) -> Vec<Pass> {
     let mut counts = BTreeMap::<_, u64>::new();
     let mut failures = Vec::new();

@@ -1,6 +1,7 @@
 // A bank and its test suite, in one program with the roles `store`, `api` and `suite`.
 //
 // An option is a `Bug`, a `Format` or a `Variation` of scenario.rs. A case's kind is a `Case`.
+// batches.rs describes the other options and kinds.
 #include "../common/common.h"
 
 enum { OPENING_BALANCE = 100, AMOUNT = 10 };

@@ -7,6 +7,7 @@
 //!
 //! The programs' own logs decide whether a test has seen a bug, so the oracle needs no judge.
 
+mod batches;
 mod scenario;
 
 use std::fs;
@@ -14,7 +15,7 @@ use std::ops::Range;
 
 use self::scenario::{BUGS, Bug, Scenario};
 use super::project::{CommandError, Program, Project, Row, Sweep, Verdict};
-use super::{cases, seeds};
+use super::{cases, same_rows, seeds};
 
 const DEFAULT_SEEDS: Range<u64> = 0..BUGS.len() as u64;
 
@@ -55,6 +56,13 @@ fn no_variation_of_a_suite_causes_a_wrong_verdict() {
     assert!(has_kept || seeds != DEFAULT_SEEDS, "no seed has checked a regression test");
 }
 
+#[test]
+fn batches_and_single_faults_give_the_same_rows() {
+    // The first round begins with kills, whose plan is too long for `make test`.
+    let generate = |seed| Scenario::generate(seed + BUGS.len() as u64);
+    same_rows::check_each("bank", generate, Scenario::cluster_file);
+}
+
 fn check(project: &Project, scenario: &Scenario) -> Result<Pass, Violation> {
     project.configure(&scenario.cluster_file());
     let (seeds, options) = (scenario.sweep_seeds(), scenario.sweep_options());
@@ -73,9 +81,12 @@ fn check_bug(
     bug: Bug,
     mut sweep: Sweep,
 ) -> Result<Pass, Violation> {
+    let batches = scenario.sweep_seeds().unwrap_or(0..sweep.coverage("seeds-needed")?);
+    let seeds = Vec::from_iter(sweep.rows.iter().map(|row| row.seed).chain(batches));
     // A row about something else must not count as finding the bug.
     sweep.rows.retain(|row| row.run.as_ref().is_some_and(|run| has_seen(project, bug, run)));
-    if sweep.rows.is_empty() && first_seed_to_see(project, scenario, bug)? == Verdict::Valid {
+    if sweep.rows.is_empty() && first_seed_to_see(project, scenario, bug, &seeds)? == Verdict::Valid
+    {
         return Err(Violation::SeenBugIsValid);
     }
     match (sweep.verdict, sweep.rows.iter().find(|row| row.is_wrong)) {
@@ -92,8 +103,9 @@ fn first_seed_to_see(
     project: &Project,
     scenario: &Scenario,
     bug: Bug,
+    seeds: &[u64],
 ) -> Result<Verdict, Violation> {
-    for seed in scenario.sweep_seeds() {
+    for &seed in seeds {
         let verdict = project.sweep_seed(seed, scenario.sweep_options())?;
         if has_seen(project, bug, "store/latest") {
             return Ok(verdict);
@@ -112,11 +124,11 @@ fn has_seen(project: &Project, bug: Bug, run: &str) -> bool {
 
 fn check_kept(project: &Project, scenario: &Scenario, row: &Row) -> Result<Pass, Violation> {
     project.keep(row)?;
-    if project.replay_regressions()? != Verdict::Invalid {
+    if project.replay("regressions")? != Verdict::Invalid {
         return Err(Violation::KeptTestMissesBug);
     }
     project.configure(&scenario.with_extra_request().cluster_file());
-    if project.replay_regressions()? != Verdict::Invalid {
+    if project.replay("regressions")? != Verdict::Invalid {
         return Err(Violation::KeptTestMissesBugAfterChange);
     }
     project.configure(&scenario.fixed().cluster_file());
@@ -124,7 +136,7 @@ fn check_kept(project: &Project, scenario: &Scenario, row: &Row) -> Result<Pass,
     if verdict == Verdict::Invalid {
         return Err(Violation::CorrectServiceIsInvalid);
     }
-    if project.replay_regressions()? != verdict {
+    if project.replay("regressions")? != verdict {
         return Err(Violation::KeptTestDisagreesAfterFix);
     }
     Ok(Pass::BugIsInvalidAndKept)

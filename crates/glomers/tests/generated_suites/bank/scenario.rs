@@ -6,6 +6,7 @@ use std::ops::Range;
 
 use crate::generated_suites::choices::Choices;
 use crate::generated_suites::format::Format;
+use crate::generated_suites::project::POINTS;
 
 /// What the API does wrong after a request to the store has failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -220,18 +221,17 @@ impl Scenario {
         changed
     }
 
-    /// Enough seeds of a sweep to lose a write's request and its reply.
-    pub(super) fn sweep_seeds(&self) -> Range<u64> {
+    /// Enough batches to lose a write's request and its reply, or `None` for a whole sweep.
+    pub(super) fn sweep_seeds(&self) -> Option<Range<u64>> {
         match self.faults {
-            Faults::Resets if self.bug.is_some() => 0..4,
-            Faults::Resets => 0..6,
-            Faults::Kills => 0..8,
-            Faults::AllStrategies => 0..10,
+            Faults::Resets if self.bug.is_some() => Some(0..2),
+            Faults::Kills => Some(0..4),
+            Faults::Resets | Faults::AllStrategies => None,
         }
     }
 
     pub(super) fn sweep_options(&self) -> &'static str {
-        if self.faults == Faults::AllStrategies { "" } else { "--strategy points" }
+        if self.faults == Faults::AllStrategies { "" } else { POINTS }
     }
 
     pub(super) fn cluster_file(&self) -> String {

@@ -11,7 +11,7 @@
 // The results of a write.
 enum { DUPLICATE, APPLIED };
 
-enum { MAX_ENTRIES = 4096 };
+enum { MAX_ENTRIES = 4096, POOL_SIZE = 3 };
 
 typedef struct {
     char account[WORD];
@@ -48,10 +48,10 @@ static Entry summarize(const char *account) {
 }
 
 static long handle_store(Request request) {
-    if (equal(request.action, "deposit")) return append(request, AMOUNT, 0);
     if (equal(request.action, "transfer")) return append(request, -AMOUNT, AMOUNT);
     if (equal(request.action, "debit")) return append(request, -AMOUNT, 0);
     if (equal(request.action, "credit")) return append(request, 0, AMOUNT);
+    if (request.id) return append(request, AMOUNT, 0);
     Entry sum = summarize(request.account);
     if (equal(request.action, "total")) return sum.balance + sum.savings;
     bool is_stale = has("Polling") && now() < sum.time + 0.1;
@@ -70,6 +70,7 @@ void run_store(void) {
 
 // When a request to the store last failed, or 0.
 static double last_error_time;
+static int error_count;
 
 static long call_store(Request request) { return http_call("store", request, 1); }
 
@@ -92,13 +93,14 @@ static long forward(Request request) {
         fputs("waiting for the lock\n", stderr);
         for (;;) pause();
     }
-    if (last_error_time && has("NoRecovery")) {
+    if ((last_error_time && has("NoRecovery")) || (error_count >= POOL_SIZE && has("Leak"))) {
         fputs("the pool is closed\n", stderr);
         return UNAVAILABLE;
     }
     long result = request.id ? write_to_store(request) : call_store(request);
     if (result >= 0) return result;
     last_error_time = now();
+    error_count++;
     return has("SwallowedError") ? 0 : result;
 }
 

@@ -7,7 +7,7 @@ enum { RETRIES = 2, POLLS = 4 };
 
 static Format format;
 
-// Each attempt has a new account, so it never depends on another one.
+// Each attempt has a new account, except that a `Dependent` case keeps the previous one.
 static char account[WORD];
 
 // Where a failure is recorded: in the body or the teardown of the current attempt.
@@ -74,13 +74,16 @@ static void expect(int line, const char *action, long expected) {
     fail(__LINE__, true, text);
 }
 
-static void act(const char *kind) {
+static void act(const Case *test) {
+    const char *kind = test->kind;
     if (equal(kind, "Deposit")) call(__LINE__, "deposit", random_id());
     if (equal(kind, "UncheckedDeposit")) call(__LINE__, "deposit", random_id());
     if (equal(kind, "Transfer")) call(__LINE__, "transfer", random_id());
     if (equal(kind, "Balance")) expect(__LINE__, "balance", OPENING_BALANCE);
     if (equal(kind, "Health")) call(__LINE__, "health", 0);
     if (equal(kind, "Offline")) sleep_ms(15);
+    if (equal(kind, "OwnRoute")) call(__LINE__, test->name, random_id());
+    if (equal(kind, "Dependent")) expect(__LINE__, "balance", OPENING_BALANCE + AMOUNT);
 }
 
 static void verify(const char *kind, bool is_acknowledged) {
@@ -92,10 +95,10 @@ static void verify(const char *kind, bool is_acknowledged) {
 static void run_attempt(const Case *test, Attempt *attempt) {
     double start = now();
     if (format.begin_case) format.begin_case(test->name);
-    choose_account();
+    if (!equal(test->kind, "Dependent")) choose_account();
     log_line(__LINE__, "opened an account");
     current_failure = &attempt->body;
-    act(test->kind);
+    act(test);
     attempt->body_seconds = now() - start;
     if (has("Teardown")) current_failure = &attempt->teardown;
     verify(test->kind, !has_failed(attempt));

@@ -3,7 +3,7 @@
 //   PROGRAM ROLE [OPTION]... [KIND=NAME]... [--only NAME]
 #include <stdbool.h>
 
-enum { WORD = 32, TEXT = 256, MAX_CASES = 8 };
+enum { WORD = 32, TEXT = 256, MAX_CASES = 128 };
 
 // http.c
 

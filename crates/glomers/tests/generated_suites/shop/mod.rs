@@ -12,10 +12,12 @@ mod design;
 mod scenario;
 mod state_command;
 
+use std::ops::Range;
+
 use self::design::Design;
 use self::scenario::{Acceptance, Operation, ROUND, Scenario};
 use super::project::{CommandError, Program, Project, Row, Sweep, Verdict};
-use super::{cases, seeds};
+use super::{cases, same_rows, seeds};
 
 /// A result that violates no property.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,39 +61,47 @@ fn each_bug_has_one_row_that_hides_no_other_bug() {
     seeds::check_each(&shop, cases::numbers(ROUND as u64), Scenario::generate, check);
 }
 
+#[test]
+fn batches_and_single_faults_give_the_same_rows() {
+    let generate = |seed: u64| {
+        let scenario = Scenario::generate(seed);
+        if seed.is_multiple_of(4) { scenario.fixed() } else { scenario }
+    };
+    same_rows::check_each("shop", generate, Scenario::cluster_file);
+}
+
 fn check(project: &Project, scenario: &Scenario) -> Result<Pass, Violation> {
     let mut bugs = scenario.operations.clone();
     bugs.retain(|operation| operation.design.is_bug());
-    let first = sweep(project, scenario, 0)?;
+    let first = sweep(project, scenario)?;
     compare(scenario, &first, &bugs).map_err(Violation::InFirstSweep)?;
     let Some(Acceptance { is_by_name, new_bug }) = scenario.acceptance else {
         return Ok(Pass::RowsMatch);
     };
 
     accept_all(project, &first.rows, is_by_name)?;
-    let other_seeds = sweep(project, &scenario.edited(), 1)?;
+    let other_seeds = sweep_other_seeds(project, &scenario.edited())?;
     compare(scenario, &other_seeds, &[]).map_err(Violation::AfterAccepting)?;
     if !other_seeds.has_accepted_result() {
         return Err(Violation::AcceptedBugIsNotReached);
     }
 
     let changed = scenario.with(new_bug);
-    compare(&changed, &sweep(project, &changed, 0)?, &[new_bug]).map_err(Violation::AfterNewBug)?;
+    compare(&changed, &sweep(project, &changed)?, &[new_bug]).map_err(Violation::AfterNewBug)?;
     Ok(Pass::RowsMatchAndHideNothing)
 }
 
-/// Seeds cycle through the planned runs. This sweeps those of one cycle, counted from 0.
-fn sweep(project: &Project, scenario: &Scenario, cycle: u64) -> Result<Sweep, CommandError> {
+fn sweep(project: &Project, scenario: &Scenario) -> Result<Sweep, CommandError> {
+    project.configure(&scenario.cluster_file());
+    project.sweep(scenario.sweep_seeds(), scenario.sweep_options())
+}
+
+/// Sweeps single faults in their second cycle, since the suspects of batches run in the first.
+fn sweep_other_seeds(project: &Project, scenario: &Scenario) -> Result<Sweep, CommandError> {
     project.configure(&scenario.cluster_file());
     let options = scenario.sweep_options();
-    let seeds = match scenario.seed_limit() {
-        Some(limit) if cycle == 0 => 0..limit,
-        limit => {
-            let length = project.sweep(0..1, options)?.seeds_needed()?;
-            cycle * length..cycle * length + limit.unwrap_or(length)
-        }
-    };
-    project.sweep(seeds, options)
+    let Range { start, end } = project.sweep(0..1, options)?.single_seeds()?;
+    project.sweep(end..end + scenario.fault_limit().unwrap_or(end - start), options)
 }
 
 fn accept_all(project: &Project, rows: &[Row], is_by_name: bool) -> Result<(), CommandError> {

@@ -2,10 +2,12 @@
 //! the names of these variants as its arguments.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use super::design::Design;
 use crate::generated_suites::choices::Choices;
 use crate::generated_suites::format::Format;
+use crate::generated_suites::project::POINTS;
 
 /// Each round of this many seeds has every bug and every look-alike.
 pub(super) const ROUND: usize = Design::BUGS.len();
@@ -175,8 +177,22 @@ impl Scenario {
         Self { operations: self.operations.iter().map(replace).collect(), ..self.clone() }
     }
 
-    /// How many seeds a sweep gets, unless it tries all planned runs.
-    pub(super) fn seed_limit(&self) -> Option<u64> {
+    pub(super) fn fixed(mut self) -> Self {
+        for bug in self.operations.iter_mut().filter(|operation| operation.design.is_bug()) {
+            bug.design = Design::Transaction;
+        }
+        self
+    }
+
+    /// The batches of a sweep, unless it has the whole plan. One loses the replies of writes, and
+    /// one their requests. A heartbeat's writes may belong to no case, which takes two more.
+    pub(super) fn sweep_seeds(&self) -> Option<Range<u64>> {
+        let batches = if self.has(Variation::Heartbeat) { 4 } else { 2 };
+        (self.faults == Faults::ResetsOfWrites).then_some(0..batches)
+    }
+
+    /// How many single faults a sweep gets, unless it has the whole plan.
+    pub(super) fn fault_limit(&self) -> Option<u64> {
         use Variation::{Fixture, Flush, Heartbeat, LastSeen};
         let extras = [Heartbeat, LastSeen, Fixture, Flush].map(|extra| u64::from(self.has(extra)));
         let per_case = extras.iter().sum::<u64>();
@@ -185,7 +201,7 @@ impl Scenario {
     }
 
     pub(super) fn sweep_options(&self) -> &'static str {
-        if self.faults == Faults::AllStrategies { "" } else { "--strategy points" }
+        if self.faults == Faults::AllStrategies { "" } else { POINTS }
     }
 
     pub(super) fn cluster_file(&self) -> String {
