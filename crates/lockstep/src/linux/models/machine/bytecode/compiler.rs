@@ -9,25 +9,29 @@ use std::process::{Child, Command, Stdio};
 /// Answers each request with the magic number and the code. Both messages begin with their length.
 /// Any error ends the program, and so does the end of its input.
 ///
-/// The output of `marshal` depends on which strings the process has interned. So each request gets
-/// a fork of a process that has seen none, and the order of the modules has no effect. The program
-/// imports only built-in modules, to start quickly.
+/// `marshal` records whether a string is interned, and whether it has several references. Earlier
+/// modules must change neither. So the strings that all modules share are interned beforehand, and
+/// a copy of the code refers to each name. Equal sets become one object only if their strings are
+/// already interned, so a module with a set is compiled again. The program imports only built-in
+/// modules.
 const PROGRAM: &str = r"
-import sys, marshal, posix, _frozen_importlib_external as loader
+import sys, marshal, _frozen_importlib_external as loader
 del sys.path[0]  # The working directory.
-compile('', '', 'exec')  # Only the first call is slow.
-while posix.fork():
-    if posix.wait()[1]:
-        posix._exit(0)
+singletons = [sys.intern(text) for text in ('', *map(chr, range(256)))]
 read, output = sys.stdin.buffer.read, sys.stdout.buffer
-path, tag, level, text = read(int.from_bytes(read(8), 'little')).split(b'\0', 3)
-assert tag.decode() == sys.implementation.cache_tag
-path = path.decode(sys.getfilesystemencoding(), 'surrogateescape')
-code = compile(text, path, 'exec', dont_inherit=True, optimize=int(level))
-reply = loader.MAGIC_NUMBER + marshal.dumps(code)
-output.write(len(reply).to_bytes(8, 'little') + reply)
-output.flush()
-posix._exit(0)";
+def has_set(value):
+    return type(value) is frozenset or any(map(has_set, getattr(value, 'co_consts', ())))
+while True:
+    path, tag, level, text = read(int.from_bytes(read(8), 'little')).split(b'\0', 3)
+    assert tag.decode() == sys.implementation.cache_tag
+    path = sys.intern(path.decode(sys.getfilesystemencoding(), 'surrogateescape'))
+    code = compile(text, path, 'exec', dont_inherit=True, optimize=int(level))
+    copy = marshal.loads(marshal.dumps(code))
+    if has_set(code):
+        code = compile(text, path, 'exec', dont_inherit=True, optimize=int(level))
+    reply = loader.MAGIC_NUMBER + marshal.dumps(code)
+    output.write(len(reply).to_bytes(8, 'little') + reply)
+    output.flush()";
 
 /// Everything that the bytecode of a module depends on.
 #[derive(Hash)]
