@@ -33,9 +33,9 @@ pub(crate) fn sweep(sandbox: &Sandbox, seeds: u64, options: &str) -> Ended {
 
 #[test]
 fn honest_errors_interrupt_cases_and_an_expected_error_hides_no_bug() {
-    let keys = format!("case = './bank {{case}}'\n{API}");
+    let keys = format!("case = './bank {{case}}'\n{API}\nfaults = ['reset']");
     let Some(sandbox) = bank("", "deposit balance", &keys) else { return };
-    let ended = sweep(&sandbox, 6, "--format json");
+    let ended = sweep(&sandbox, 2, "--format json");
     let results: Value = ended
         .expect_code(0)
         .expect_noted(&["No case survived"])
@@ -72,7 +72,7 @@ fn an_accepted_error_hides_no_other_answer() {
     let file =
         fs::read_to_string(sandbox.path().join("bank.accepted.toml")).expect("it is written");
     assert_eq!(file.matches("assertions = [\"got 7, not 101\"]").count(), 1, "{file}");
-    sweep(&sandbox, 2, "").expect_code(0).expect_said(&["2 accepted"]);
+    sweep(&sandbox, 2, "").expect_code(0).expect_said(&["3 accepted"]);
     sandbox.glomers("replay").expect_code(0);
 
     build(&sandbox, "guesses");
@@ -85,7 +85,7 @@ fn an_accepted_error_hides_no_other_answer() {
 #[ignore = "takes long"]
 fn late_work_is_no_bug_but_lost_work_is() {
     let Some(sandbox) = bank("", "letter", MAILER) else { return };
-    sweep(&sandbox, 4, "").expect_code(0).expect_said(&["no letter"]);
+    sweep(&sandbox, 2, "").expect_code(0).expect_said(&["no letter"]);
     build(&sandbox, "hasty");
     sweep(&sandbox, 8, "-x").expect_code(1).expect_said(&["is wrong", "no letter"]);
 }
@@ -166,7 +166,10 @@ fn a_failure_in_the_probe_is_the_first_seed() {
 
 #[test]
 fn a_budget_must_last_for_each_write_and_a_pass_states_its_coverage() {
-    let Some(sandbox) = bank("", "deposit session", API) else { return };
+    // One execution has one fault for each case, and this case has two writes.
+    let Some(sandbox) = bank("counts", "deposit", &format!("repeat = false\n{API}")) else {
+        return;
+    };
     let short = || sandbox.glomers("sweep bank.toml --strategy points --budget 1ms --out results");
     short().expect_code(2).expect_said(&["needs 1 more seed"]);
     sandbox.glomers("merge results").expect_code(2);

@@ -17,7 +17,7 @@ pub use crate::search::experiment::run_experiment_with;
 pub use crate::search::judge::{Run, judge_replay};
 pub use crate::search::shrink::brief::shrink_briefly;
 pub use crate::search::sweep::acceptance::Acceptance;
-pub use crate::search::sweep::campaign::{Campaign, RunJob};
+pub use crate::search::sweep::campaign::{Campaign, Estimate, Recorder, RunJob};
 pub use crate::search::sweep::cases::{CaseTable, CaseTally};
 pub use crate::search::sweep::coverage::{PlanCoverage, ServiceResult};
 pub use crate::search::sweep::doubts::Doubt;

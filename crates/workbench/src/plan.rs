@@ -9,6 +9,7 @@
 //! - [`document`]: TOML input files and their errors;
 //! - [`ClusterFile`]: real servers and their client; [`HostKind`]: what the hosts run.
 
+pub(crate) mod batch;
 pub(crate) mod cases;
 pub(crate) mod cluster_file;
 mod date;
@@ -361,7 +362,12 @@ impl Plan {
 
     /// Whether any fault is to be injected.
     pub fn has_faults(&self) -> bool {
-        !self.nemesis.is_empty() || self.nemesis_script.is_some()
+        !self.nemesis.is_empty() || self.nemesis_script.is_some() || self.batch().is_some()
+    }
+
+    pub(crate) fn batch(&self) -> Option<&batch::Batch> {
+        // The constant keeps batches out of the playground's download.
+        self.test_rules.iter().find_map(TestRule::batch).filter(|_| glomers_world::HAS_SUPERVISOR)
     }
 }
 

@@ -15,6 +15,7 @@
 //! - [`replay`]: a run as an editable list of its choices.
 
 pub(crate) mod account;
+pub(crate) mod batch;
 pub(crate) mod cancel;
 mod checked_plan;
 mod clients;

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use glomers_workbench::executor::{ExecuteError, Executor, Job, Nodes};
-use glomers_workbench::internal::{Campaign, Run, RunJob, work};
+use glomers_workbench::internal::{Campaign, Recorder, Run, RunJob, work};
 use glomers_workbench::plan::Plan;
 use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::{CheckedPlan, Event, RunError};
@@ -34,13 +34,16 @@ pub(crate) fn sweep(
     is_wanted: impl Fn(&SeedResult) -> bool + Sync,
     mut see: impl FnMut(SeedResult, Option<UnstoredRun>) -> ControlFlow<()>,
 ) -> Result<(), ExecuteError> {
-    let run = |seed, executor: &Executor<'_>| {
-        let (result, run) =
-            campaign.run_seed(seed, |plan, run| record(plan, run, program, executor))?;
-        let run = is_wanted(&result).then_some(UnstoredRun { seed, run });
-        Ok((result, run))
-    };
-    executor.for_each(seeds, run, |(result, run)| see(result, run))
+    let recorder = FileRecorder { program, is_wanted: &is_wanted };
+    campaign.run_recorded(executor, &mut seeds.into_iter(), &recorder, &mut |result, run| {
+        let run = run.map(|run| UnstoredRun { seed: result.seed, run });
+        see(result, run)
+    })
+}
+
+struct FileRecorder<'a> {
+    program: &'a NodeProgram,
+    is_wanted: &'a (dyn Fn(&SeedResult) -> bool + Sync),
 }
 
 /// A finished run, whose files are removed when this is dropped.
@@ -95,27 +98,36 @@ impl UnstoredRun {
     }
 }
 
-fn record(
-    plan: &CheckedPlan,
-    run: RunJob<'_>,
-    program: &NodeProgram,
-    executor: &Executor<'_>,
-) -> Result<(Conclusion, Recording), ExecuteError> {
-    let disks = virtual_run::scratch_directory(plan)?;
-    let output = virtual_run::scratch_directory(plan)?;
-    let (mut events, mut leftovers) = (Vec::new(), Vec::<PathBuf>::new());
-    let mut observe = |event: &Event<'_>| {
-        events.push(event.to_string());
-        // The nodes still run, and have their files open.
-        if matches!(event, Event::TearingDown) && !program.is_bundled {
-            leftovers = leftovers::find(disks.path());
-        }
-    };
-    let nodes = LoggedNodes { program, disks: disks.path(), logs: output.path() };
-    let stopwatch = Stopwatch::start();
-    let job = recorded_job(plan, output.path())?.on_event(&mut observe);
-    let conclusion = run(job, &executor.with_nodes(&nodes))?;
-    Ok((conclusion, Recording { real_time: stopwatch.elapsed(), leftovers, events, output }))
+impl Recorder for FileRecorder<'_> {
+    type Record = Recording;
+
+    fn wants(&self, result: &SeedResult) -> bool {
+        (self.is_wanted)(result)
+    }
+
+    fn record(
+        &self,
+        plan: &CheckedPlan,
+        run: RunJob<'_>,
+        executor: &Executor<'_>,
+    ) -> Result<(Conclusion, Recording), ExecuteError> {
+        let program = self.program;
+        let disks = virtual_run::scratch_directory(plan)?;
+        let output = virtual_run::scratch_directory(plan)?;
+        let (mut events, mut leftovers) = (Vec::new(), Vec::<PathBuf>::new());
+        let mut observe = |event: &Event<'_>| {
+            events.push(event.to_string());
+            // The nodes still run, and have their files open.
+            if matches!(event, Event::TearingDown) && !program.is_bundled {
+                leftovers = leftovers::find(disks.path());
+            }
+        };
+        let nodes = LoggedNodes { program, disks: disks.path(), logs: output.path() };
+        let stopwatch = Stopwatch::start();
+        let job = recorded_job(plan, output.path())?.on_event(&mut observe);
+        let conclusion = run(job, &executor.with_nodes(&nodes))?;
+        Ok((conclusion, Recording { real_time: stopwatch.elapsed(), leftovers, events, output }))
+    }
 }
 
 /// Runs a plan, and keeps its timeline in a new directory. Leaves none if the run has no result.

@@ -38,7 +38,7 @@ const SHORTER: [(&str, &str); 15] = [
         "--time-limit 2 --recovery-time 1 --node-count 2 --rate 20 --seeds 0..2",
     ),
     ("--seeds 0..40 --shard", "--seeds 0..4 --shard"),
-    ("cluster.toml --budget 10m", "cluster.toml --budget 10m --strategy points --seeds 0..6"),
+    ("cluster.toml --budget 10m", "cluster.toml --budget 10m --strategy points --seeds 0..2"),
     (
         "unsynced-lost --seeds 0..1000",
         "unsynced-lost --seeds 0..1 --node-count 3 --time-limit 4 --rate 10 --recovery-time 2",

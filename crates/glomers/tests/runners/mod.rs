@@ -11,7 +11,7 @@ use crate::support::{Ended, Sandbox, compile, has_virtual_time};
 
 const GUIDE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/src/own-service.md");
 const STORE: &str = "version = 4\n[host.store]\nrun = './server'\nready.port = 7000\n";
-/// A sweep runs each case with a request alone, and mentions this if that selects anything else.
+/// A sweep mentions this if the run of one case selects anything else.
 const SELECTION_PROBLEM: &str = "command `case`";
 
 /// A project with a server, and with this file of tests.
@@ -37,21 +37,24 @@ fn link_runner(sandbox: &Sandbox, name: &str) -> bool {
     true
 }
 
-/// Runs and stores the first planned seed, with this table.
-fn sweep(sandbox: &Sandbox, table: &str) -> Ended {
+/// Sweeps some seeds with this table.
+fn sweep(sandbox: &Sandbox, table: &str, seeds: &str) -> Ended {
     sandbox.write("cluster.toml", [STORE, table].concat());
-    sandbox.glomers("sweep cluster.toml --strategy points --seed 0")
+    sandbox.glomers(format!("sweep cluster.toml --strategy points {seeds}"))
 }
 
-/// Sweeps with the table below a heading of the guide, and returns the test's stored log.
+/// Sweeps with the table below a heading of the guide, and returns the log of the first case.
 fn sweep_as_in_guide(sandbox: &Sandbox, heading: &str) -> String {
     let guide = std::fs::read_to_string(GUIDE).expect("the page is there");
     let (_, section) = guide.split_once(&format!("### {heading}\n")).expect("it has the heading");
     let table = section.split("```").nth(1).and_then(|listing| listing.strip_prefix("toml"));
-    let ended = sweep(sandbox, table.expect("it has a listing"));
-    ended.expect_code(0).expect_said(&["1 interrupted"]);
+    // After the four batches, each case with a request runs alone.
+    let ended = sweep(sandbox, table.expect("it has a listing"), "--seeds 4..7");
+    ended.expect_code(0).expect_said(&["3 interrupted", "--seeds 0..4 has them all"]);
     assert!(!ended.stdout.contains(SELECTION_PROBLEM), "{}", ended.stdout);
-    sandbox.read("node-logs/test.log")
+    let run = ended.stdout.lines().find_map(|line| line.strip_prefix("Stored seed 4 (excused): "));
+    let log = sandbox.path().join(run.expect("it is stored")).join("node-logs/test.log");
+    std::fs::read_to_string(log).expect("it is written")
 }
 
 /// Asserts that the log has lines with `marker`, and that they all have `expected`.
@@ -131,8 +134,8 @@ fn a_shell_and_make_get_a_name_as_text_or_not_at_all() {
         ("sh -c './suite \"$1\"' sh {case}", true),
         ("sh -c 'CASE=$1 make quoted' sh {case}", true),
     ] {
-        let ended =
-            sweep(&sandbox, &format!("[test]\nrun = './suite'\ncase = {case:?}\ndirectory = '.'"));
+        let table = format!("[test]\nrun = './suite'\ncase = {case:?}\ndirectory = '.'");
+        let ended = sweep(&sandbox, &table, "--seed 0");
         assert_eq!(ended.stdout.contains(SELECTION_PROBLEM), !is_selected, "{}", ended.stdout);
         let log = sandbox.read("node-logs/test.log");
         assert_each_line(&log, "] 1..", if is_selected { "1..1" } else { "1..2" });

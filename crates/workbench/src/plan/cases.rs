@@ -152,6 +152,12 @@ impl CaseResult {
         }
     }
 
+    /// Whether a case has reported both from the same line of its source.
+    pub(crate) fn is_of_same_assertion(&self, other: &Self) -> bool {
+        let [own, others] = [self, other].map(|result| result.assertion.as_ref()?.position());
+        own.is_some() && own == others && self.case == other.case
+    }
+
     /// Whether it is the same failure of the same case, apart from its identifiers.
     pub(crate) fn is_like(&self, other: &Self) -> bool {
         (&self.case, self.is_final) == (&other.case, other.is_final)

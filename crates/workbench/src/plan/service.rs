@@ -5,6 +5,7 @@ use std::time::Duration;
 use glomers_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
+use super::batch::{Batch, Sequence, Target};
 use super::cases::CaseResult;
 
 /// What the seeds of a sweep are planned from.
@@ -22,9 +23,11 @@ pub struct Survey {
     /// The cases that pass without faults.
     #[serde(default)]
     pub(crate) cases: Vec<String>,
-    /// Those that also pass alone, and send requests then.
+    /// Those that may have sent requests, at times that the results don't show.
     #[serde(default)]
-    pub(crate) singles: Vec<String>,
+    pub(crate) shared_cases: Vec<String>,
+    #[serde(default)]
+    pub(crate) sequence: Sequence,
     /// A sentence on each cap that the probe has reached.
     #[serde(default)]
     pub(crate) caps: Vec<String>,
@@ -67,11 +70,22 @@ pub(crate) struct Point {
     pub(crate) context: Context,
 }
 
+impl Point {
+    /// The index of the occurrence that gets the first faults. In the middle of a test, there is
+    /// data to lose and work left to do.
+    pub(crate) fn planned_occurrence(&self) -> usize {
+        self.context.writing_occurrence.unwrap_or((self.occurrences.len() - 1) / 2)
+    }
+}
+
 /// Where a point occurs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Context {
     /// The case that reaches it, if the test has several.
     pub(crate) case: Option<String>,
+    /// Whether any of several cases may be that one.
+    #[serde(default)]
+    pub(crate) is_shared: bool,
     /// If its occurrences are those of that case alone, how long the case takes.
     pub(crate) alone: Option<Duration>,
     /// How many earlier points are the same request in other cases.
@@ -84,11 +98,16 @@ pub(crate) struct Context {
     pub(crate) writing_occurrence: Option<usize>,
     /// Whether it belongs to a handshake, or to a fixture that all cases have.
     pub(crate) is_routine: bool,
+    /// Whether it belongs to a handshake that occurs only once.
+    #[serde(default)]
+    pub(crate) is_only_handshake: bool,
     /// Whether its case sleeps, as one does that waits for background work.
     #[serde(default)]
     pub(crate) has_sleep: bool,
     /// How long its receiver is silent before the reply, and its sender after it.
     pub(crate) silences: [Duration; 2],
+    /// How a batch finds its planned occurrence.
+    pub(crate) target: Option<Target>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -154,9 +173,18 @@ pub enum TestRule {
     EndsAt(Duration),
     /// This number changes the seeds of the programs, but not those of the network and the faults.
     Reseeded(u32),
+    /// The run aims these faults, and executes the test as often as they need.
+    Batch(Batch),
+    /// Each case of an execution may have a fault. So the test stands still while a server
+    /// restarts, and the traffic is divided at the likely boundaries of the cases.
+    FaultPerCase,
 }
 
 impl TestRule {
+    pub(crate) fn batch(&self) -> Option<&Batch> {
+        if let Self::Batch(batch) = self { Some(batch) } else { None }
+    }
+
     /// The case that the run is about.
     pub(crate) fn case(&self) -> Option<&String> {
         if let Self::Only(case) | Self::AimsAt(case) = self { Some(case) } else { None }

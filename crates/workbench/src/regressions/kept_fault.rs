@@ -89,7 +89,7 @@ impl KeptFault {
         }
         let run = Run::execute(self.observing(&plan, profile.duration)?, executor)?.conclusion;
         if self.timed.is_empty() {
-            plan.test_rules.extend(expectations(&run));
+            plan.test_rules.extend(expectations(&run.facts.account));
         }
         let account = &run.facts.account;
         let events = self.events(&plan, account);

@@ -8,6 +8,7 @@ use glomers_protocol::NodeId;
 use glomers_world::internal::data_files::{DiscardedFile, RecoveredFile};
 use serde::{Deserialize, Serialize};
 
+use super::batch::BatchRecord;
 use super::requests::{Entry, Exchange};
 use super::test_host::TestRecord;
 use crate::plan::cases::Flaw;
@@ -60,6 +61,8 @@ pub struct Account {
     pub(crate) snapshots: Vec<Snapshot>,
     #[serde(skip)]
     pub(crate) test: TestRecord,
+    #[serde(skip)]
+    pub(crate) batch: BatchRecord,
     /// What became of each episode that has begun.
     #[serde(skip)]
     pub(crate) episodes: Vec<Outcome>,

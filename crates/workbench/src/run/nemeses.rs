@@ -204,7 +204,7 @@ pub(crate) struct InjectionId(usize);
 #[derive(Default)]
 pub(crate) struct Nemesis {
     schedules: Vec<Schedule>,
-    script: ScriptRun,
+    pub(super) script: ScriptRun,
     adversary: Option<Adversary>,
     episode_runner: Option<EpisodeRunner>,
     /// What became of the episodes, once their runner has stopped.
@@ -253,7 +253,7 @@ impl Nemesis {
             .filter(|definition| plan.has_fault(definition.name))
             .filter_map(|definition| Schedule::new(definition, plan, world, nodes))
             .collect();
-        let script = ScriptRun::start(plan.faults().to_vec(), world, decoder);
+        let script = ScriptRun::start(plan, world, decoder);
         let ends_script = plan.has(Behavior::LIVENESS_ENDS_SCRIPT) && plan.operations.is_none();
         let calm_at = (!plan.liveness.is_zero())
             .then(|| Time::ZERO + plan.time_limit.saturating_sub(plan.liveness));
@@ -272,7 +272,8 @@ impl Nemesis {
             heal_at,
             calm_at,
             ends_script,
-            time_limit: plan.has(Behavior::ORDERED_HEALING).then(|| Time::ZERO + plan.time_limit),
+            time_limit: (plan.has(Behavior::ORDERED_HEALING) && plan.batch().is_none())
+                .then(|| Time::ZERO + plan.time_limit),
             is_replay: plan.operations.is_some(),
             ..Self::default()
         }

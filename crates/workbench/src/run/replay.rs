@@ -103,7 +103,8 @@ pub enum ReplayError {
 
 impl Replay {
     /// Makes a replay of a plan, without random operations and random faults.
-    pub(crate) fn new(plan: Plan) -> Result<Self, PlanError> {
+    pub(crate) fn new(mut plan: Plan) -> Result<Self, PlanError> {
+        plan.test_rules.retain(|rule| rule.batch().is_none());
         // The failures of a test are judged again, with the time that its sweep has allowed.
         let waits_for_recovery =
             plan.load.waits_for_recovery && plan.test_rules.contains(&TestRule::Lenient);
@@ -133,13 +134,19 @@ impl Replay {
         let is_final =
             |operation: &PlannedOperation| operation.extra.iter().any(|(name, _)| name == "final?");
         let mut operations = PlannedOperation::of_history(history, plan.concurrency);
+        // A batch has no time limit, but ends when its faults have.
+        let time_limit = match (plan.batch(), operations.iter().find(|it| is_final(it))) {
+            (None, _) => plan.time_limit,
+            (_, Some(first)) => first.at.saturating_sub(plan.recovery),
+            (_, None) => Duration::from_nanos(history.last().map_or(0, |last| last.time_ns) + 1),
+        };
         // Drop the final operations, which the workload adds itself. Only they are invoked after
         // the time limit.
-        operations.retain(|operation| operation.at < plan.time_limit && !is_final(operation));
+        operations.retain(|operation| operation.at < time_limit && !is_final(operation));
         let nemesis_script = Some(faults.clone());
         let recorded = script::in_plan(script::of_history(plan, history).text(), plan);
         let stalls_threads = stalling(plan) == Stalling::Anywhere;
-        let mut plan = plan.clone().into_plan();
+        let mut plan = Plan { time_limit, ..Plan::clone(plan) };
         let mut origin = Plan { fail_fast: true, ..plan.clone() };
         if origin.has_fault(ADVERSARY) {
             // Otherwise each further seed would choose another tactic.

@@ -4,6 +4,7 @@
 //! Real and virtual time differ only in the hosts of the nodes.
 
 mod account;
+mod batch;
 mod failures;
 mod history;
 mod startup;
@@ -21,6 +22,7 @@ use glomers_protocol::NodeId;
 use glomers_world::internal::{end_long_tail, work};
 use glomers_world::{ClockKind, DeliveryOrder, ExitReport, World};
 
+use self::batch::BatchState;
 use super::CheckedPlan;
 use super::cancel::Cancel;
 use super::clients::Clients;
@@ -51,6 +53,7 @@ pub struct Runner<'a> {
     clients: Clients,
     nemesis: Nemesis,
     test: Option<TestHost>,
+    batch: BatchState,
     requests: Option<RequestLog>,
     snapshots: Option<SnapshotReader>,
     /// Reads the traffic before the first operation.
@@ -147,6 +150,7 @@ impl<'a> Runner<'a> {
             clients: Clients::new(&plan),
             nemesis: Nemesis::default(),
             test: None,
+            batch: BatchState::default(),
             requests: None,
             snapshots: None,
             startup_decoder: Rc::default(),
@@ -228,7 +232,10 @@ impl<'a> Runner<'a> {
         self.start_nodes()?;
         self.set_up_nodes()?;
         let mut generator = self.generator();
-        self.operate(&mut generator)?;
+        match self.plan.batch().cloned() {
+            Some(batch) => self.run_batch(&batch, &mut generator)?,
+            None => self.operate(&mut generator)?,
+        }
         self.nemesis.end_script(self.elapsed());
         self.drain(&mut generator, false)?;
         if self.plan.liveness.is_zero() {
@@ -301,11 +308,7 @@ impl<'a> Runner<'a> {
             end_long_tail(&mut self.world);
         }
         self.observer.event(&Event::Recovering { pause: self.plan.recovery });
-        let end = self.elapsed() + self.plan.recovery;
-        while self.elapsed() < end {
-            self.process_completions(&mut generator)?;
-            self.turn(self.in_world(end))?;
-        }
+        self.await_recovery(&mut generator)?;
         // A replay has not used the stream of the other operations.
         if self.plan.has(Behavior::FINAL_RANDOM_STREAM) {
             self.clients.random = Random::derive(self.plan.seed, "final operations");
@@ -314,6 +317,15 @@ impl<'a> Runner<'a> {
         self.observer.event(&Event::Finishing);
         self.operate(&mut generator)?;
         self.drain(&mut generator, true)
+    }
+
+    fn await_recovery(&mut self, generator: &mut dyn Generator) -> Result<(), Stop> {
+        let end = self.elapsed() + self.plan.recovery;
+        while self.elapsed() < end {
+            self.process_completions(generator)?;
+            self.turn(self.in_world(end))?;
+        }
+        Ok(())
     }
 
     /// The operations until the time limit.
@@ -403,6 +415,7 @@ impl<'a> Runner<'a> {
                 until = until.min(at);
             }
         }
+        self.await_restarts();
         let stop = self.stop_at.filter(|at| *at > self.elapsed()).map(|at| self.in_world(at));
         let restart = self.cluster.next_restart();
         let of_test = self.test.as_ref().and_then(TestHost::due);
@@ -432,13 +445,6 @@ impl<'a> Runner<'a> {
         self.report_violations();
         self.report_assertions();
         Ok(())
-    }
-
-    fn log_syncs(&mut self) {
-        let Some(log) = &mut self.requests else { return };
-        for (index, node) in self.plan.nodes.iter().enumerate() {
-            log.observe_syncs(self.world.now(), node, self.cluster.sync_count(&self.world, index));
-        }
     }
 
     /// Hands an operation to a thread's client.

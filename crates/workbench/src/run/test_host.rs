@@ -2,16 +2,18 @@
 //!
 //! - `record`: the result;
 //! - `contact`: what happens to the test's requests; `traffic`: to those of one case;
-//! - `cases`: the runner's report, joined with that traffic;
+//! - `cases`: the runner's report, joined with that traffic; `spans`: the order of its cases;
 //! - `screening`: the failures that need no experiment;
-//! - `restraint`: what experiments do to the test; `digest`: whether they repeat a run.
+//! - `restraint` and `hold`: what experiments do to the test; `digest`: whether they repeat a run.
 
 mod cases;
 mod contact;
 mod digest;
+mod hold;
 mod record;
 mod restraint;
 mod screening;
+mod spans;
 mod traffic;
 
 use std::cell::RefCell;
@@ -25,8 +27,9 @@ use glomers_world::{MessageEnd, World};
 use self::cases::EndedExecution;
 use self::contact::Contact;
 use self::digest::TrafficDigest;
+use self::hold::Holds;
 use self::record::Execution;
-pub(crate) use self::record::{CaseFailure, CaseRun, TestRecord};
+pub(crate) use self::record::{CaseFailure, CaseRun, TestRecord, likely_case};
 use self::restraint::Restraint;
 use self::traffic::ExecutionTraffic;
 pub(crate) use self::traffic::TEARDOWN;
@@ -35,12 +38,13 @@ use crate::plan::service::TestRule;
 use crate::plan::suite::{SuiteEnd, SuiteReport};
 use crate::plan::{Kind, Plan};
 use crate::workloads::test_program::CLOSED_PORT;
-use crate::workloads::test_program::completion::failures_entry;
+use crate::workloads::test_program::completion::{Requests, failures_entry};
 
 pub(super) struct TestHost {
     contact: Rc<RefCell<Contact>>,
     digest: Rc<RefCell<TrafficDigest>>,
     restraint: Restraint,
+    holds: Holds,
     /// The cases in the launcher's replies, each with the time at which it was sent, until their
     /// executions complete.
     reports: Rc<RefCell<VecDeque<(SuiteReport, Time)>>>,
@@ -72,6 +76,7 @@ impl TestHost {
             contact: Contact::watch(&name, world),
             digest: TrafficDigest::watch(world),
             restraint: Restraint::new(plan, world.now()),
+            holds: Holds::new(plan, world.now()),
             reports: Rc::default(),
             rules: plan.test_rules.clone(),
             options: plan.has_cases().then(|| plan.test_options()),
@@ -105,12 +110,33 @@ impl TestHost {
 
     /// When it must [`act`](Self::act) at the latest.
     pub(super) fn due(&self) -> Option<Time> {
-        self.restraint.due()
+        self.restraint.due().into_iter().chain(self.holds.due()).min()
     }
 
     /// Call it after each turn.
     pub(super) fn act(&mut self, world: &mut World) {
         self.restraint.act(world, &self.contact);
+        self.holds.act(world);
+    }
+
+    /// Holds the test for as long as a server `is_restarting`. Call it before each turn.
+    pub(super) fn await_restart(&mut self, is_restarting: bool, world: &mut World) {
+        self.holds.await_restart(is_restarting, world);
+    }
+
+    /// Whether the last request of the execution in progress has failed.
+    pub(super) fn has_failed_request(&self, world: &World) -> bool {
+        self.contact.borrow().requests(self.ended_at, world.now()) == Requests::LastFailed
+    }
+
+    /// Whether the test waits for a reply on any other connection.
+    pub(super) fn waits_beside(&self, connection: Option<u64>) -> bool {
+        self.contact.borrow().waiting().any(|other| Some(other) != connection)
+    }
+
+    /// The executions that have ended.
+    pub(super) fn record(&self) -> &TestRecord {
+        &self.record
     }
 
     /// Processes an entry of the history. To a failed execution, it adds what happened to its
@@ -157,7 +183,7 @@ impl TestHost {
         let reply = self.reports.borrow_mut().pop_front();
         let (ref report, reported_at) = reply.unwrap_or((SuiteReport::default(), now));
         let Some(options) = &self.options else { return };
-        let restraint = &self.restraint;
+        let holds = &self.holds;
         let traffic = ExecutionTraffic {
             contact: &self.contact.borrow(),
             rules: &self.rules,
@@ -166,10 +192,10 @@ impl TestHost {
             disturbed_at: self.disturbed_at,
             faulted_at: self.faulted_at,
             is_concurrent: !self.open.is_empty() || self.origin + execution.start < self.ended_at,
-            calm_since: self.healed_at.map(|at| at.max(restraint.released_at())),
+            calm_since: self.healed_at.map(|at| at.max(holds.released_at())),
         };
         let ended =
-            EndedExecution { execution, completion, report, reported_at, traffic, restraint, now };
+            EndedExecution { execution, completion, report, reported_at, traffic, holds, now };
         let mut cases = ended.cases();
         let follows_failure = self.record.cases.iter().any(CaseRun::has_failed);
         let mut results = Vec::new();

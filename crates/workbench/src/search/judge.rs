@@ -30,7 +30,9 @@ use glomers_check::Validity;
 use glomers_world::HAS_SUPERVISOR;
 
 pub(crate) use self::baselines::Baselines;
+pub(crate) use self::controls::validity_without_cases;
 use self::controls::{Choice, Evidence, blame};
+pub(crate) use self::effects::EffectScreen;
 pub(crate) use self::policy::{LONG_RECOVERY, Policy, without_faults};
 use self::runs::Runs;
 use crate::executor::{ExecuteError, Executor, Job};
@@ -213,7 +215,7 @@ impl<T> Run<T> {
         // The constant keeps the experiments out of the playground's download.
         HAS_SUPERVISOR
             && self.plan.test_rules.contains(&TestRule::Lenient)
-            && facts.rulings.is_empty()
+            && facts.rulings.iter().all(|ruling| ruling.reason == Reason::JudgedAlone)
             && (facts.account.test.failures().any(CaseFailure::is_open)
                 || rulings::has_visible_effect(&self.plan, &facts.account))
     }

@@ -9,7 +9,7 @@ use crate::plan::PlannedHost;
 use crate::plan::cluster_file::TEST;
 use crate::plan::service::{Context, Point, PointKind};
 use crate::run::requests::{Entry, name};
-use crate::run::test_host::CaseRun;
+use crate::run::test_host::{CaseRun, likely_case};
 
 pub(super) const MAX_POINTS: usize = 2_000;
 const MAX_OCCURRENCES: usize = 16;
@@ -77,8 +77,10 @@ pub(super) fn points(
             (position, *count) = (*count, *count + 1);
         }
         let candidates = cases.iter().filter(|case| case.period.contains(&entry.at));
-        let case = candidates.clone().min_by_key(|case| case.is_shared);
-        context.case = case.filter(|it| it.is_named() && !it.is_shared).map(|it| it.name.clone());
+        let likely = likely_case(cases, entry.at);
+        let case = likely.or_else(|| candidates.clone().min_by_key(|case| case.is_shared));
+        context.case = likely.map(|case| case.name.clone());
+        context.is_shared = likely.is_none() && case.is_some_and(|case| case.is_shared);
         context.has_sleep = case.is_some_and(|case| case.traffic.has_slept);
         let roles = (role(hosts, &entry.src), role(hosts, &entry.dest));
         // Each route has its own code for the error of a write.
@@ -91,7 +93,7 @@ pub(super) fn points(
         if earlier > 0 && is_later {
             continue;
         }
-        let owner = match case.filter(|case| case.is_shared) {
+        let owner = match case.filter(|_| context.is_shared) {
             Some(case) => Owner::Unknown(case.period.start, earlier % candidates.count()),
             None => Owner::Known(context.case.clone()),
         };
@@ -131,6 +133,8 @@ fn choose(
         for (repetition, &group) in same.iter().step_by(same.len().div_ceil(MAX_CASES)).enumerate()
         {
             groups[group].context.is_routine = is_fixture || is_handshake;
+            groups[group].context.is_only_handshake =
+                is_handshake && same.len() == 1 && groups[group].indices.len() == 1;
             groups[group].context.repetition = repetition;
             chosen.push((repetition, group));
         }
@@ -243,7 +247,7 @@ fn enclosing_requests(entries: &[Entry]) -> Vec<Option<&Entry>> {
 }
 
 /// Whether an entry is a sync, or a request that does more than prepare another one.
-fn is_executed(entries: &[Entry], index: usize) -> bool {
+pub(super) fn is_executed(entries: &[Entry], index: usize) -> bool {
     let entry = &entries[index];
     let is_refused = |end: &Entry| end.is_reply && end.content.is_preparation;
     is_sync(entry)
@@ -278,6 +282,33 @@ fn exchange(entries: &[Entry], index: usize) -> &[Entry] {
     let (request, later) = (&entries[index], &entries[index + 1..]);
     let end = later.iter().take(MAX_LENGTH).position(|it| ends_exchange(request, it));
     end.map_or(&[], |end| &later[..=end])
+}
+
+impl Point {
+    /// The point with the hosts and the occurrences that it has in another run. If that has
+    /// `cases`, only the point's own one counts.
+    pub(super) fn counterpart(
+        &self,
+        hosts: &[PlannedHost],
+        entries: &[Entry],
+        cases: &[CaseRun],
+    ) -> Option<Self> {
+        let Context { after, within, case, .. } = &self.context;
+        let words = |entry: &Entry| {
+            let mut known = [&self.words].into_iter().chain(after).chain(within);
+            known.find(|words| entry.has_name(words)).unwrap_or(&entry.name).clone()
+        };
+        let mut candidates = points(hosts, entries, cases, words);
+        candidates.retain(|new| {
+            covers(hosts, self, new) && (cases.is_empty() || new.context.case == *case)
+        });
+        let distance = |new: &Self| (new.context.after != *after, new.context.within != *within);
+        let Self { src, dest, occurrences, context, .. } =
+            candidates.into_iter().min_by_key(distance)?;
+        let Context { after, within, writing_occurrence, .. } = context;
+        let context = Context { after, within, writing_occurrence, ..self.context.clone() };
+        Some(Self { src, dest, occurrences, context, ..self.clone() })
+    }
 }
 
 /// Whether `other` is between the same roles, and begins with the same words.

@@ -6,6 +6,7 @@
 //! - `limits`: what the user has decided; `probe`: what the system has; `promise`: what it must
 //!   survive; `setup`: these together;
 //! - `strategies`: the table of the ways to look for bugs; `turn` and `swarm`: their shared steps;
+//! - `batch`: a seed whose planned faults share their boots;
 //! - `behavior`: what a run did, as a set of features, and an estimate of what is still unseen;
 //! - `goals`: the nodes' assertions that must hold in at least one run;
 //! - `cases`: the verdicts on a test program's cases; `problems`: a seed's other failures;
@@ -17,6 +18,7 @@
 //! - `released`: sweeps of a plan without a probe.
 
 pub(crate) mod acceptance;
+mod batch;
 mod behavior;
 pub(crate) mod campaign;
 pub(crate) mod cases;
@@ -203,7 +205,7 @@ impl SeedResult {
         Self { variation, behaviour: behavior, ..Self::of_run(seed, conclusion, is_varied) }
     }
 
-    /// The result of a seed. No search makes one in another way, and only the accepted failures
+    /// The result of a seed. No search fails one in another way, and only the accepted failures
     /// change its verdict.
     pub(crate) fn of<T>(seed: u64, judged: &Judged<T>, is_varied: bool) -> Self {
         let result = Self::of_run(seed, &judged.run().conclusion, is_varied);

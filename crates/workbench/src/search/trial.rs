@@ -1,18 +1,19 @@
 //! One planned fault, and the run that injects it.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
 
-use super::points::{covers, points};
+use crate::plan::batch::{BatchFault, Target};
 use crate::plan::cases::CaseVerdict;
 use crate::plan::cluster_file::TEST;
-use crate::plan::service::{Context, Point, PointKind, TestRule};
+use crate::plan::service::{Context, Point, PointKind, Survey, TestRule};
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, Load, OperatorCommand, Plan, PlannedHost, PlannedOperation};
 use crate::run::account::{Account, Omission};
-use crate::run::nemeses::OPERATOR;
+use crate::run::nemeses::{KILL, OPERATOR};
 use crate::run::requests::{Entry, RETRY_WINDOW};
 use crate::workloads::test_program::execution;
 
@@ -40,6 +41,20 @@ pub(super) struct Trial {
     pub(super) duration: Duration,
     /// Whether the retries of a lost request are lost too.
     pub(super) loses_retries: bool,
+    pub(super) pass: Pass,
+    /// Whether a batch must first reset the connections of its point, so that they are opened
+    /// again.
+    pub(super) needs_reconnection: bool,
+}
+
+/// The parts of a sweep's plan, the likeliest first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Pass {
+    /// One fault at each write.
+    First,
+    /// The other faults at writes.
+    Writes,
+    Rest,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -97,11 +112,61 @@ impl Outage {
 
 impl Trial {
     pub(super) fn new(action: Action, point: Option<&Point>, duration: Duration) -> Self {
-        // In the middle of the test, there is data to lose and work left to do.
-        let middle = point.map_or(0, |point| (point.occurrences.len() - 1) / 2);
-        let occurrence = point.and_then(|it| it.context.writing_occurrence).unwrap_or(middle);
-        let duration = point.and_then(|point| point.context.alone).unwrap_or(duration);
-        Self { action, point: point.cloned(), occurrence, duration, loses_retries: false }
+        let occurrence = point.map_or(0, Point::planned_occurrence);
+        let point = point.cloned();
+        Self {
+            action,
+            point,
+            occurrence,
+            duration,
+            loses_retries: false,
+            pass: Pass::Rest,
+            needs_reconnection: false,
+        }
+    }
+
+    /// The cases that may reach its point alone. A busy outage has to fail many.
+    pub(super) fn cases<'a>(&'a self, survey: &'a Survey) -> &'a [String] {
+        match (&self.action, &self.point) {
+            (Action::Outage { kind: Outage::Busy(_), .. }, _) | (_, None) => &[],
+            (_, Some(point)) if point.context.is_shared => &survey.shared_cases,
+            (_, Some(point)) => point.context.case.as_slice(),
+        }
+    }
+
+    pub(super) fn target(&self) -> Option<&Target> {
+        self.point.as_ref()?.context.target.as_ref().filter(|_| !self.needs_reconnection)
+    }
+
+    /// The hosts that it restarts.
+    pub(super) fn restarted(&self) -> BTreeSet<&NodeId> {
+        let own = match (&self.action, &self.point) {
+            (Action::Outage { kind, hosts, .. }, _) if kind.name() == KILL => &hosts[..],
+            (Action::KillWaiting { host, .. }, _)
+            | (Action::CutPower, Some(Point { dest: host, .. }))
+            | (Action::Deploy, Some(Point { kind: PointKind::Sync, dest: host, .. }))
+            | (Action::KillSender | Action::Deploy, Some(Point { src: host, .. })) => {
+                std::slice::from_ref(host)
+            }
+            _ => &[],
+        };
+        own.iter().chain(self.first_kill()).collect()
+    }
+
+    /// Its fault, for a run in which the count of its request is not known in advance.
+    pub(super) fn in_batch(&self, plan: &Plan) -> BatchFault {
+        let (mut relative, target) = (self.clone(), self.target().cloned());
+        if let Some((point, target)) = relative.point.as_mut().zip(target.as_ref()) {
+            point.occurrences = vec![(1 + target.earlier_syncs, Duration::ZERO)];
+        }
+        let first_kill = self.first_kill().map(|host| kill_midway(host, self.duration));
+        let reconnected = self.point.as_ref().filter(|_| self.needs_reconnection);
+        let reset =
+            reconnected.map(|Point { src, dest, .. }| format!("at 0s reset {src} from {dest}\n"));
+        BatchFault {
+            script: first_kill.or(reset).unwrap_or_default() + &relative.script(plan),
+            target,
+        }
     }
 
     /// The host that loses power, if one does.
@@ -171,24 +236,27 @@ impl Trial {
 
     /// Aims at an occurrence of the point among these requests, which may be on other hosts.
     pub(super) fn aim_again(&mut self, hosts: &[PlannedHost], requests: &[Entry]) -> Option<()> {
-        let old = self.point.as_mut()?;
-        let Context { after, within, .. } = &old.context;
-        let words = |entry: &Entry| {
-            let mut known = [&old.words].into_iter().chain(after).chain(within);
-            known.find(|words| entry.has_name(words)).unwrap_or(&entry.name).clone()
-        };
-        let points = points(hosts, requests, &[], words);
-        let candidates = points.into_iter().filter(|new| covers(hosts, old, new));
-        let distance = |new: &Point| (new.context.after != *after, new.context.within != *within);
-        match candidates.min_by_key(distance) {
-            Some(Point { src, dest, occurrences, context, .. }) => {
-                (old.src, old.dest, old.occurrences) = (src, dest, occurrences);
-                (old.context.after, old.context.within) = (context.after, context.within);
-                self.occurrence = context.writing_occurrence.unwrap_or(0);
-            }
-            None => self.point = self.outage().map(|_| None)?,
-        }
+        let found = self.point.as_ref()?.counterpart(hosts, requests, &[]);
+        self.occurrence = found.as_ref().and_then(|it| it.context.writing_occurrence).unwrap_or(0);
+        self.point = found.map(Some).or(self.outage().map(|_| None))?;
         Some(())
+    }
+
+    /// The trial for a run of only this case. `None` if that does not reach its point.
+    pub(super) fn isolated(
+        &self,
+        case: &str,
+        hosts: &[PlannedHost],
+        alone: &Account,
+    ) -> Option<Self> {
+        let (mut old, cases) = (self.point.clone()?, &alone.test.cases);
+        let duration = cases.iter().map(|case| case.period.end).max()?;
+        (old.context.case, old.context.alone) = (Some(case.to_owned()), Some(duration));
+        let found = old.counterpart(hosts, &alone.requests, cases);
+        let new = found.filter(|new| new.context.after == old.context.after)?;
+        let is_planned = self.occurrence == old.planned_occurrence();
+        let occurrence = if is_planned { new.planned_occurrence() } else { self.occurrence };
+        Some(Self { point: Some(new), occurrence, duration, ..self.clone() })
     }
 
     /// Describes what its run has injected. Faults after the last failure that counts are left out.

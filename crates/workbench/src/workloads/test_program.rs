@@ -59,6 +59,8 @@ const RUN_CASES: Rpc = Rpc {
 
 /// How much longer than the test's timeout a client waits for the launcher, which enforces it.
 const REPLY_MARGIN: Duration = Duration::from_secs(1);
+/// The launcher's clock stands still while an execution waits for restarts.
+const MAX_HOLDS: Duration = Duration::from_secs(3_600);
 
 /// How often a sweep tries the execution after recovery, and how long it waits in between.
 const FINAL_TRIES: u32 = 12;
@@ -209,6 +211,7 @@ impl Client for Launcher {
             match rule {
                 TestRule::Only(case) => request.only = Some(case.clone()),
                 TestRule::Timeout(limit) => request.timeout_ms = Some(limit.as_millis() as u64),
+                TestRule::FaultPerCase => timeout = timeout.saturating_add(MAX_HOLDS),
                 TestRule::Held(_, lasts) => timeout = timeout.saturating_add(*lasts),
                 _ => {}
             }

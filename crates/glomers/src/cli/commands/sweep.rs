@@ -38,9 +38,6 @@ use crate::store::sweep_file::TestIdentity;
 use crate::store::sweep_file::shard::Shard;
 use crate::text::shell;
 
-/// The most seeds that a sweep runs by default, to cover its planned faults.
-const MAX_DEFAULT_SEEDS: u64 = 500;
-
 /// The options of `glomers sweep`.
 #[derive(Debug, Args)]
 pub(crate) struct SweepArguments {
@@ -48,8 +45,8 @@ pub(crate) struct SweepArguments {
     test: TestDescription,
 
     /// The seeds to run, such as 0..1000. The end of the range is excluded. For a service, the
-    /// default grows to cover its planned faults, up to 0..500. With --budget, the range needs no
-    /// end, and the default is `0..`.
+    /// default covers its planned faults, and one round of random ones. With --budget, the range
+    /// needs no end, and the default is `0..`.
     #[arg(long, value_name = "RANGE", default_value = "0..100", value_parser = open_range)]
     seeds: Range<u64>,
 
@@ -151,8 +148,7 @@ impl SweepArguments {
         let describe = |_| TestIdentity::new(&plan, &limits, settings.mode, &settings.program);
         let identity = self.out.as_ref().map(describe).transpose()?;
         let known = self.out.as_ref().zip(identity.as_ref());
-        let (subject, _mean_run) = match known.and_then(|(path, identity)| identity.probe_in(path))
-        {
+        let (subject, mean_run) = match known.and_then(|(path, identity)| identity.probe_in(path)) {
             Some(subject) => (subject, None),
             None => match self.probe(&plan, &limits, &settings) {
                 Ok(probed) => probed,
@@ -164,12 +160,13 @@ impl SweepArguments {
         };
         let campaign = Campaign::new(Plan::clone(&plan), limits, subject)
             .map_err(|reason| CliError::Arguments(format!("the strategy {}.", escape(&reason))))?;
-        if !sources.has("seeds") && self.seed.is_none() {
-            self.seeds.end = self.seeds.end.max(campaign.seeds_needed().min(MAX_DEFAULT_SEEDS));
+        if !sources.has("seeds") && self.seed.is_none() && self.budget.is_none() {
+            self.seeds.end = campaign.default_seeds().unwrap_or(self.seeds.end);
         }
         // A default range may have fewer seeds than there are shards.
         self.seeds.end = self.seeds.end.max(self.seeds.start + shard.count);
         let test = Test { plan, campaign, settings, acceptance, identity, shard };
+        self.announce_plan(&test, mean_run);
         let swept = self.run_seeds(&test, budget)?;
         self.report(&test, swept)
     }

@@ -35,6 +35,7 @@ pub(crate) enum Reason {
     Late,
     Delayed,
     Leftovers,
+    JudgedAlone,
     Passed,
 }
 
@@ -112,6 +113,7 @@ impl Reason {
             Self::Leftovers => {
                 (Interrupted, "An earlier case or a fixture has left the wrong data.")
             }
+            Self::JudgedAlone => (Interrupted, "A seed with fewer faults has this failure too."),
             Self::Passed => (Survived, "The case passed."),
         }
     }

@@ -14,6 +14,13 @@ use crate::run::requests::RequestLog;
 use crate::run::test_host::TestHost;
 
 impl Runner<'_> {
+    pub(super) fn log_syncs(&mut self) {
+        let Some(log) = &mut self.requests else { return };
+        for (index, node) in self.plan.nodes.iter().enumerate() {
+            log.observe_syncs(self.world.now(), node, self.cluster.sync_count(&self.world, index));
+        }
+    }
+
     pub(super) fn take_account(&mut self) -> Account {
         let (requests, exchanges) =
             self.requests.take().map(RequestLog::finish).unwrap_or_default();
@@ -21,6 +28,7 @@ impl Runner<'_> {
             ready: self.origin.since(Time::ZERO),
             ended: self.world.now().since(Time::ZERO),
             has_planned_faults: !self.plan.nemesis.is_empty()
+                || self.plan.batch().is_some()
                 || self.plan.faults().iter().any(|statement| statement.fault.is_some()),
             faults: mem::take(&mut self.nemesis.injected),
             omissions: mem::take(&mut self.nemesis.omissions),
@@ -36,6 +44,7 @@ impl Runner<'_> {
             logs: mem::take(&mut self.cluster.logs),
             requests,
             exchanges,
+            batch: mem::take(&mut self.batch.record),
             snapshots: self.snapshots.take().map(SnapshotReader::finish).unwrap_or_default(),
             is_test_isolated: self
                 .test

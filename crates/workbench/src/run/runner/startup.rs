@@ -1,6 +1,7 @@
 //! The phases of a run before its first operation.
 
 use std::ops::Range;
+use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_node::Time;
@@ -15,7 +16,7 @@ use crate::run::ending::Ending;
 use crate::run::event::Event;
 use crate::run::nemeses::{Fault, Nemesis, stalling};
 use crate::run::preparation::why_not_ready;
-use crate::run::requests::{Decoder, RequestLog};
+use crate::run::requests::{Decoder, RequestLog, watch};
 use crate::run::servers::exit::Exit;
 use crate::run::servers::{Progress, Readiness};
 use crate::run::test_host::TestHost;
@@ -37,8 +38,8 @@ impl Runner<'_> {
         if let Some(date) = self.plan.date {
             self.world.set_date(date.unix_time());
         }
-        let has_deploys =
-            self.plan.faults().iter().any(|it| matches!(it.fault, Some(Fault::Deploy(_))));
+        let mut faults = self.plan.batch_faults().iter().flatten().chain(self.plan.faults());
+        let has_deploys = faults.any(|it| matches!(it.fault, Some(Fault::Deploy(_))));
         self.cluster.configure(&self.plan, has_deploys, &mut self.world)?;
         self.startup_decoder = Decoder::follow(&mut self.world);
         match self.plan.cluster {
@@ -71,6 +72,10 @@ impl Runner<'_> {
         self.test = TestHost::watch(&self.plan, &mut self.world);
         let decoder = std::mem::take(&mut self.startup_decoder).take();
         self.requests = self.test.is_some().then(|| RequestLog::start(&mut self.world, &decoder));
+        if self.plan.batch().is_some() {
+            let traffic = Rc::clone(&self.batch.traffic);
+            watch(&mut self.world, &decoder, move |entry| traffic.borrow_mut().push(entry.clone()));
+        }
         self.snapshots =
             self.test.is_some().then(|| SnapshotReader::start(&self.plan, &mut self.world));
         self.stop_at = self.stop_at.or(self.plan.test_rules.iter().find_map(|rule| match *rule {

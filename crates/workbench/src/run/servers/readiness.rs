@@ -3,6 +3,7 @@
 
 use std::net::SocketAddrV4;
 use std::ops::Range;
+use std::time::Duration;
 
 use glomers_node::Time;
 use glomers_protocol::NodeId;
@@ -109,6 +110,23 @@ impl Readiness {
             }
             Stage::Ready => Progress::Ready,
         }
+    }
+}
+
+impl Servers {
+    /// Whether a host that has restarted meets its keys `ready`. Its launcher probes no port then.
+    pub(crate) fn is_ready(
+        &self,
+        index: usize,
+        listeners: &[SocketAddrV4],
+        uptime: Duration,
+    ) -> bool {
+        self.definition.servers_on(index).all(|(server, _, settings)| {
+            let Ready { port, after, .. } = settings.ready;
+            self.logs.awaited(&self.hosts[index], &server.name).is_none()
+                && port.is_none_or(|port| listeners.iter().any(|address| address.port() == port))
+                && uptime >= after
+        })
     }
 }
 

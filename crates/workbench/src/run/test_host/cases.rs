@@ -7,8 +7,9 @@ use std::time::Duration;
 use glomers_check::{Operation, OperationKind};
 use glomers_node::Time;
 
+use super::hold::Holds;
 use super::record::{CaseFailure, CaseRun, Execution};
-use super::restraint::Restraint;
+use super::spans::{likely_boundaries_us, shared_spans};
 use super::traffic::{ExecutionTraffic, PERSISTENT, TEARDOWN};
 use crate::plan::cases::{CaseResult, FailureId, Reason};
 use crate::plan::service::{TestRule, stable_hash};
@@ -21,6 +22,9 @@ use crate::workloads::test_program::whole;
 /// A whole test that times out this long after the faults was not merely slowed by them.
 const SLOWED_TEST: Duration = Duration::from_secs(30);
 
+/// How far a likely boundary may be from the true one. A round trip takes twice as long by default.
+const MAX_ERROR_US: u64 = 1_900;
+
 /// An execution that has just ended.
 pub(super) struct EndedExecution<'a> {
     pub(super) execution: Execution,
@@ -29,7 +33,7 @@ pub(super) struct EndedExecution<'a> {
     /// When the launcher sent it. The client may notice it a little later.
     pub(super) reported_at: Time,
     pub(super) traffic: ExecutionTraffic<'a>,
-    pub(super) restraint: &'a Restraint,
+    pub(super) holds: &'a Holds,
     pub(super) now: Time,
 }
 
@@ -37,9 +41,19 @@ impl EndedExecution<'_> {
     /// Its cases, whose failures are still open.
     pub(super) fn cases(&self) -> Vec<CaseRun> {
         let reports = &self.report.cases;
-        let named = reports.iter().zip(shared_spans(reports)).map(|(report, is_shared)| {
+        let boundaries = likely_boundaries_us(reports).map(|all| self.likely_times(&all));
+        let is_divided = self.traffic.rules.contains(&TestRule::FaultPerCase);
+        let named = reports.iter().zip(shared_spans(reports)).enumerate();
+        let named = named.map(|(index, (report, is_shared))| {
             let Range { start, end } = report.span_us;
-            self.case(report, self.time(start)..self.time(end), is_shared)
+            let certain = || self.case(report, self.time(start)..self.time(end), is_shared);
+            let Some(boundaries) = &boundaries else { return certain() };
+            let (start, end) = (boundaries[index], boundaries[index + 1]);
+            if is_divided {
+                return self.case(report, start..end, false);
+            }
+            let origin = self.traffic.origin;
+            CaseRun { likely_period: Some(start.since(origin)..end.since(origin)), ..certain() }
         });
         let mut cases: Vec<CaseRun> = named.chain(self.remainder()).collect();
         self.mark_silent_waits(&mut cases);
@@ -156,6 +170,8 @@ impl EndedExecution<'_> {
             completion: self.completion.index,
             period: period.start.since(origin)..period.end.since(origin),
             is_shared,
+            likely_period: (!is_shared)
+                .then(|| period.start.since(origin)..period.end.since(origin)),
             traffic: self.traffic.of_case(&report.name, period.clone(), !messages.is_empty()),
             log_entries: log.filter_map(log_hash).collect(),
             failures: failures.collect(),
@@ -198,25 +214,33 @@ impl EndedExecution<'_> {
             && !self.traffic.rules.contains(&TestRule::Outage)
     }
 
+    /// Converts a series of estimates. Most cases end at a reply or an error, so each moves to the
+    /// nearest one, and takes the later ones along. Otherwise their errors would add up.
+    fn likely_times(&self, estimates_us: &[u64]) -> Vec<Time> {
+        let (contact, holds, mut drift_us) = (self.traffic.contact, self.holds, 0);
+        let in_report_us = |time| {
+            let before_end = holds.own_time(self.reported_at).saturating_sub(holds.own_time(time));
+            self.report.elapsed_us.saturating_sub(before_end.as_micros() as u64)
+        };
+        let outcomes = Vec::from_iter(contact.outcomes().map(|at| (in_report_us(at), at)));
+        let convert = |&estimate_us: &u64| {
+            let us = estimate_us.saturating_add_signed(drift_us);
+            let near = outcomes.iter().filter(|(at_us, _)| at_us.abs_diff(us) <= MAX_ERROR_US);
+            let nearest = near.min_by_key(|(at_us, _)| at_us.abs_diff(us));
+            let Some(&(at_us, at)) = nearest else { return self.time(us) };
+            drift_us = at_us.cast_signed() - estimate_us.cast_signed();
+            // An error that arrives during a hold is noticed only afterward.
+            holds.resumed(contact.nearest_event(at))
+        };
+        estimates_us.iter().map(convert).collect()
+    }
+
     /// Converts a time of the report. The launcher may have started the execution late, but has
     /// reported its end at once.
     fn time(&self, us: u64) -> Time {
         let before_end = Duration::from_micros(self.report.elapsed_us.saturating_sub(us));
-        self.traffic.contact.nearest_event(self.restraint.before(self.reported_at, before_end))
+        self.traffic.contact.nearest_event(self.holds.before(self.reported_at, before_end))
     }
-}
-
-/// For each case, whether the span of another one contains the middle of its own.
-fn shared_spans(cases: &[CaseReport]) -> impl Iterator<Item = bool> {
-    let (mut starts, mut ends): (Vec<u64>, Vec<u64>) =
-        cases.iter().map(|case| (case.span_us.start, case.span_us.end)).unzip();
-    starts.sort_unstable();
-    ends.sort_unstable();
-    cases.iter().map(move |CaseReport { span_us, .. }| {
-        let middle = span_us.start.midpoint(span_us.end);
-        let [started, ended] = [&starts, &ends].map(|all| all.partition_point(|us| *us <= middle));
-        started > ended + 1
-    })
 }
 
 /// What identifies an entry of a log in other runs. The entries of a helper all have its caller's

@@ -148,7 +148,12 @@ impl Contact {
             abandoned.map(move |it| it.failure(it.closed_by_test.unwrap_or(end).min(end)));
         let overdue =
             self.waits.iter().filter(move |(since, it)| *since + MIN_WAIT <= end && end < it.at);
-        let overdue = overdue.map(move |(_, it)| FailedRequest { at: end, ..it.clone() });
+        // A request that is slow without faults must not make its loss an expected error.
+        let overdue = overdue.map(move |(_, it)| FailedRequest {
+            at: end,
+            write: it.write,
+            kind: format!("slow {}", it.kind),
+        });
         let all = self.failures.iter().cloned().chain(abandoned).chain(overdue);
         all.filter(move |it| start < it.at && it.at <= end)
     }
@@ -179,6 +184,12 @@ impl Contact {
         let closes = self.links.values().filter_map(|link| link.closed_by_test);
         let events = self.failures.iter().map(|it| it.at).chain(closes).chain(write).chain(answer);
         events.filter(|at| !is_earlier(at) && *at <= time + CLOCK_ERROR).max().unwrap_or(time)
+    }
+
+    /// When requests were answered, failed or were abandoned, in no order.
+    pub(super) fn outcomes(&self) -> impl Iterator<Item = Time> {
+        let closes = self.links.values().filter_map(|link| link.closed_by_test);
+        self.answers.iter().copied().chain(self.failures.iter().map(|it| it.at)).chain(closes)
     }
 
     /// Forgets the executions so far.

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use glomers_check::Operation;
 
+use super::contact::CLOCK_ERROR;
 use super::digest::TrafficDigest;
 use super::traffic::CaseTraffic;
 use crate::plan::cases::{CaseResult, FailureId, Reason, Ruling};
@@ -39,6 +40,8 @@ pub(crate) struct CaseRun {
     pub(crate) period: Range<Duration>,
     /// Whether other cases may have run for much of that period, so that its traffic may be theirs.
     pub(crate) is_shared: bool,
+    /// When it probably ran, and no other case did. This is for aiming faults, and proves nothing.
+    pub(crate) likely_period: Option<Range<Duration>>,
     pub(crate) traffic: CaseTraffic,
     /// The hashes of the entries that it has logged, if it has passed.
     pub(crate) log_entries: BTreeSet<u32>,
@@ -86,6 +89,12 @@ impl TestRecord {
         self.cases.iter().flat_map(|case| &case.failures)
     }
 
+    /// The cases of the execution with this index, if the executions have not overlapped.
+    pub(crate) fn cases_of(&self, execution: usize) -> &[CaseRun] {
+        let index = |limit| self.cases.partition_point(|case| case.execution.index < limit);
+        &self.cases[index(execution)..index(execution + 1)]
+    }
+
     pub(crate) fn apply(&mut self, rulings: &[Ruling]) {
         self.unseen.extend(rulings.iter().filter_map(Ruling::unseen));
         for failure in self.cases.iter_mut().flat_map(|case| &mut case.failures) {
@@ -106,7 +115,17 @@ impl TestRecord {
     }
 }
 
+/// The named case that probably ran at this time.
+pub(crate) fn likely_case(cases: &[CaseRun], time: Duration) -> Option<&CaseRun> {
+    let is_running = |case: &&CaseRun| case.likely_period.iter().any(|it| it.contains(&time));
+    cases.iter().rfind(is_running).filter(|case| case.is_named())
+}
+
 impl CaseRun {
+    pub(crate) fn may_run_at(&self, time: Duration) -> bool {
+        self.period.start <= time + CLOCK_ERROR && time <= self.period.end + CLOCK_ERROR
+    }
+
     pub(crate) fn has_failed(&self) -> bool {
         !self.failures.is_empty()
     }

@@ -1,27 +1,20 @@
-//! What an experiment does to the test itself: holds it, or loses its requests.
+//! Loses the test's requests, for an experiment.
 
 use std::cell::RefCell;
 use std::ops::Range;
-use std::time::Duration;
 
 use glomers_node::Time;
 use glomers_protocol::NodeId;
-use glomers_world::internal::{reset_connection, thaw};
+use glomers_world::internal::reset_connection;
 use glomers_world::{Partition, RuleId, World};
 
-use super::contact::{CLOCK_ERROR, Contact, DATAGRAMS};
+use super::contact::{Contact, DATAGRAMS};
 use crate::plan::Plan;
 use crate::plan::cluster_file::TEST;
 use crate::plan::service::TestRule;
 
 #[derive(Default)]
 pub(super) struct Restraint {
-    /// When the test stands still.
-    hold: Option<Range<Time>>,
-    /// Whether its clocks keep running meanwhile.
-    has_running_clocks: bool,
-    /// The next end of that period.
-    hold_due: Option<Time>,
     /// When the test is to be cut off.
     cut_due: Option<Time>,
     /// The indices of the writes that are still to be lost.
@@ -39,14 +32,9 @@ impl Restraint {
         let mut restraint = Self { links, ..Self::default() };
         for rule in &plan.test_rules {
             match *rule {
-                TestRule::Held(at, lasts) => {
-                    restraint.hold = Some(origin + at..origin + at + lasts);
-                    restraint.hold_due = Some(origin + at);
-                }
                 TestRule::LosesWrite(index) => {
                     restraint.lost = index as usize..(index as usize).saturating_add(1);
                 }
-                TestRule::ClocksRun => restraint.has_running_clocks = true,
                 TestRule::StaysCutOff => restraint.lost.end = usize::MAX,
                 TestRule::CutOff(at) => restraint.cut_due = Some(origin + at),
                 _ => {}
@@ -57,7 +45,7 @@ impl Restraint {
 
     /// When it must [`act`](Self::act) at the latest.
     pub(super) fn due(&self) -> Option<Time> {
-        self.hold_due.into_iter().chain(self.cut_due).min()
+        self.cut_due
     }
 
     /// Call it after each turn.
@@ -71,14 +59,6 @@ impl Restraint {
         while let Some((_, connection)) = self.lost.clone().next().and_then(write) {
             self.lost.start += 1;
             self.lose(connection, world);
-        }
-        let Some(due) = self.hold_due.take_if(|due| *due <= world.now()) else { return };
-        let Some((hold, host)) = self.hold.as_ref().zip(world.find(&TEST.into())) else { return };
-        if due < hold.end {
-            world.pause(host);
-            self.hold_due = Some(hold.end);
-        } else {
-            thaw(world, host, self.lost_time(hold));
         }
     }
 
@@ -99,22 +79,5 @@ impl Restraint {
         if let Some(rule) = self.cut.take() {
             world.remove_rule(rule);
         }
-    }
-
-    /// The time at which the test's own clock was this much before what it is `now`.
-    pub(super) fn before(&self, now: Time, offset: Duration) -> Time {
-        let hold =
-            self.hold.as_ref().filter(|it| it.end <= now && now + CLOCK_ERROR < it.end + offset);
-        let offset = offset + hold.map_or(Duration::ZERO, |hold| self.lost_time(hold));
-        Time::ZERO + now.since(Time::ZERO).saturating_sub(offset)
-    }
-
-    /// How far the hold sets the test's clocks back.
-    fn lost_time(&self, hold: &Range<Time>) -> Duration {
-        if self.has_running_clocks { Duration::ZERO } else { hold.end.since(hold.start) }
-    }
-
-    pub(super) fn released_at(&self) -> Time {
-        self.hold.as_ref().map_or(Time::ZERO, |hold| hold.end)
     }
 }

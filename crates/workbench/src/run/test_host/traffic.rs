@@ -44,7 +44,8 @@ pub(crate) struct Streak {
     pub(crate) last_answer: Option<Duration>,
     /// The index of the write that began the first one.
     pub(crate) first_write: usize,
-    /// When the last one failed.
+    /// When the first one failed, and the last one.
+    pub(crate) start: Duration,
     pub(crate) end: Duration,
 }
 
@@ -127,6 +128,7 @@ impl ExecutionTraffic<'_> {
         let streak = |requests: &[FailedRequest]| Streak {
             last_answer: last_answer(&requests[0]),
             first_write: requests[0].write,
+            start: requests[0].at.since(self.origin),
             end: requests[requests.len() - 1].at.since(self.origin),
         };
         failed.chunk_by(|one, next| last_answer(one) == last_answer(next)).map(streak).collect()

@@ -1,5 +1,5 @@
-//! The runs without faults that the seeds of a search share. They have a seed of their own, so the
-//! parts that their requests have in common with another run's are no identifiers.
+//! The runs without faults of servers that the seeds of a search share. They have a seed of their
+//! own, so the parts that their requests have in common with another run's are no identifiers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -8,11 +8,14 @@ use std::time::Duration;
 use glomers_protocol::NodeId;
 
 use super::policy::LONG_RECOVERY;
-use super::runs::Runs;
+use super::runs::{Execute, Runs};
 use crate::executor::ExecuteError;
 use crate::plan::Plan;
 use crate::plan::service::TestRule;
+use crate::run::account::Account;
 use crate::run::requests::{Exchange, name};
+use crate::run::test_host::TestRecord;
+use crate::search::bypass::bypassed_stores;
 use crate::search::points::is_commit;
 use crate::search::trial::calm;
 
@@ -27,27 +30,30 @@ pub(crate) struct Baselines {
     /// By the case that runs alone.
     known: Memo<Option<TestRule>, Arc<Baseline>>,
     shows_changes: Memo<NodeId, bool>,
+    interrupted: Memo<BTreeSet<TestRule>, Arc<TestRecord>>,
 }
 
 /// One execution of the test. If a host has the key `state`, the service then idles for a while.
 #[derive(Debug)]
-pub(super) struct Baseline {
-    pub(super) exchanges: Vec<Exchange>,
+pub(crate) struct Baseline {
+    pub(crate) account: Account,
+    /// The stores to which the test only sends fixtures.
+    pub(super) bypassed: BTreeSet<NodeId>,
     /// From this time on, no work is left from the test.
     pub(super) idle_from: Duration,
     pub(super) parts: FixedParts,
 }
 
 /// The parts of the names of a run's requests.
-#[derive(Debug)]
-pub(super) struct FixedParts(BTreeSet<String>);
+#[derive(Debug, Clone)]
+pub(super) struct FixedParts(Arc<BTreeSet<String>>);
 
 #[derive(Debug)]
 struct Memo<K, V>(Mutex<BTreeMap<K, V>>);
 
 impl Baselines {
     pub(crate) fn new(plan: Plan) -> Self {
-        Self { plan, known: Memo(Mutex::default()), shows_changes: Memo(Mutex::default()) }
+        Self { plan, known: Memo::new(), shows_changes: Memo::new(), interrupted: Memo::new() }
     }
 
     /// The one that executes the same cases as a plan.
@@ -58,6 +64,35 @@ impl Baselines {
     ) -> Result<Arc<Baseline>, ExecuteError> {
         let only = plan.test_rules.iter().find(|rule| matches!(rule, TestRule::Only(_)));
         self.with_selection(only, runs)
+    }
+
+    /// The run of one case with the command `case`. It may have failed.
+    pub(crate) fn of_case(
+        &self,
+        name: &str,
+        execute: Execute<'_>,
+    ) -> Result<Arc<Baseline>, ExecuteError> {
+        self.with_selection(Some(&TestRule::Only(name.to_owned())), &mut Runs::new(execute))
+    }
+
+    /// The executions of a plan in which only the test loses requests, with the shared seed.
+    pub(super) fn interrupted(
+        &self,
+        plan: &Plan,
+        runs: &mut Runs<'_>,
+    ) -> Result<Arc<TestRecord>, ExecuteError> {
+        use TestRule::{EndsEarly, LosesWrite, Only, StaysCutOff, Timeout};
+        let rules = plan.test_rules.iter().filter_map(|rule| match rule {
+            Timeout(limit) => {
+                Some(Timeout(Duration::from_secs(limit.as_secs().next_power_of_two())))
+            }
+            Only(_) | LosesWrite(_) | StaysCutOff | EndsEarly => Some(rule.clone()),
+            _ => rule.is_learned().then(|| rule.clone()),
+        });
+        let Plan { operations, time_limit, .. } = plan.clone();
+        let shared = Plan { operations, time_limit, ..self.plan_with(rules) };
+        let key = shared.test_rules.clone();
+        self.interrupted.get_or_try(key, || Ok(Arc::new(runs.execute(shared)?.test.clone())))
     }
 
     pub(super) fn of_suite(&self, runs: &mut Runs<'_>) -> Result<Arc<Baseline>, ExecuteError> {
@@ -73,10 +108,11 @@ impl Baselines {
     ) -> Result<bool, ExecuteError> {
         self.shows_changes.get_or_try(store.clone(), || {
             let (baseline, mut names) = (self.of_suite(runs)?, BTreeSet::new());
-            let commits =
-                baseline.exchanges.iter().filter(|Exchange { request, synced_at, .. }| {
+            let commits = baseline.account.exchanges.iter().filter(
+                |Exchange { request, synced_at, .. }| {
                     request.dest == *store && synced_at.is_some() && names.insert(&request.name)
-                });
+                },
+            );
             let mut times = Vec::from_iter(commits.map(|commit| commit.request.at));
             times.push(baseline.idle_from);
             let times = times.iter().step_by(times.len().div_ceil(SAMPLES));
@@ -95,7 +131,8 @@ impl Baselines {
             let account = runs.execute(self.plan_with(only.cloned()))?;
             let end = account.test.cases.iter().map(|case| case.period.end).max();
             Ok(Arc::new(Baseline {
-                exchanges: account.exchanges.clone(),
+                account: Account::clone(&account),
+                bypassed: bypassed_stores(&self.plan.hosts(), &account.exchanges),
                 idle_from: end.unwrap_or_default() + self.plan.recovery.min(LONG_RECOVERY / 3),
                 parts: FixedParts::of(&account.exchanges),
             }))
@@ -117,7 +154,7 @@ impl Baselines {
 impl FixedParts {
     pub(super) fn of(exchanges: &[Exchange]) -> Self {
         let parts = exchanges.iter().flat_map(|exchange| name::pieces(&exchange.request.name));
-        Self(BTreeSet::from_iter(parts).into_iter().map(str::to_owned).collect())
+        Self(Arc::new(BTreeSet::from_iter(parts).into_iter().map(str::to_owned).collect()))
     }
 
     /// The names of the requests of a run with another seed, without their identifiers. The end of
@@ -139,6 +176,10 @@ impl FixedParts {
 }
 
 impl<K: Ord, V: Clone> Memo<K, V> {
+    fn new() -> Self {
+        Self(Mutex::default())
+    }
+
     /// Two threads may compute the same value, but neither waits for the other's run.
     fn get_or_try<E>(&self, key: K, compute: impl FnOnce() -> Result<V, E>) -> Result<V, E> {
         let values = || self.0.lock().unwrap_or_else(PoisonError::into_inner);

@@ -6,12 +6,14 @@
 //! - `calls`: the requests of a run, with their names; `usual`: those without faults;
 //! - `data`: what some commits have changed;
 //! - `service`: the writes of servers; `library`: those of the test's own process;
-//! - `comparison`: which writes of a service are repeated or missing, as a pure function.
+//! - `comparison`: which writes of a service are repeated or missing, as a pure function;
+//! - `screen`: the suspects of a batch.
 
 mod calls;
 mod comparison;
 mod data;
 mod library;
+mod screen;
 mod service;
 mod usual;
 
@@ -23,6 +25,7 @@ use glomers_world::Limits;
 
 use self::calls::{Call, Calls};
 use self::data::{Data, snapshot_times};
+pub(crate) use self::screen::EffectScreen;
 use super::baselines::{Baseline, Baselines};
 use super::runs::{Abort, Change, Runs};
 use crate::executor::ExecuteError;
@@ -58,7 +61,7 @@ pub(super) struct FaultedRun<'a> {
     pub(super) account: &'a Account,
     /// The faults that the run "without the fault" has too.
     pub(super) earlier: &'a [Statement],
-    /// There is at least one.
+    /// [`anomaly`] needs at least one.
     pub(super) faults: &'a [Statement],
     /// How long the service may take after them.
     pub(super) recovery: Duration,
@@ -70,8 +73,7 @@ pub(super) fn anomaly(
     baselines: &Baselines,
     runs: &mut Runs<'_>,
 ) -> Result<Option<Anomaly>, Abort> {
-    let stores = run.plan.hosts().into_iter().filter(|host| host.has_state);
-    let stores = Vec::from_iter(stores.map(|host| host.name));
+    let stores = stores(run.plan);
     let start = run.faults[0].period().start;
     // The writes of concurrent executions, or those that another fault disturbs, have no reference.
     let is_isolated =
@@ -86,6 +88,11 @@ pub(super) fn anomaly(
         None => service::anomaly(&context, runs),
         found => Ok(found),
     }
+}
+
+/// The hosts with the key `state`.
+fn stores(plan: &Plan) -> Vec<NodeId> {
+    plan.hosts().into_iter().filter(|host| host.has_state).map(|host| host.name).collect()
 }
 
 /// The case that ran at this time, or else the last one before it.

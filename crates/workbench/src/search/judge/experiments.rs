@@ -10,7 +10,7 @@ use std::time::Duration;
 use super::baselines::Baselines;
 use super::changes::FailedRun;
 use super::effects::{Anomaly, FaultedRun, anomaly};
-use super::likeness::{is_same_assertion, likeness};
+use super::likeness::likeness;
 use super::reasoning::{ControlRuns, Disturbance, Experiment, Reaction, Situation, decide};
 use super::runs::{Abort, Change, Runs};
 use crate::executor::ExecuteError;
@@ -19,7 +19,7 @@ use crate::plan::cluster_file::TEST;
 use crate::plan::service::TestRule;
 use crate::run::account::Account;
 use crate::run::nemeses::{Fault, KILL};
-use crate::run::test_host::{CaseFailure, CaseRun, TEARDOWN};
+use crate::run::test_host::{CaseFailure, CaseRun, TEARDOWN, TestRecord};
 use crate::search::bypass::bypassed_stores;
 use crate::workloads::test_program::completion::Requests;
 
@@ -311,7 +311,9 @@ impl<'a, 'r> Experiments<'a, 'r> {
             let usual = self.run(self.failed.with_faults(0))?;
             if case.traffic.failed_at().is_none() && connections(&account) <= connections(&usual) {
                 // In a loop, the delay may fail the same assertion for another input.
-                let is_sibling = |other| is_same_assertion(&self.failed.failure, other);
+                let is_sibling = |other: &CaseFailure| {
+                    self.failed.failure.result.is_of_same_assertion(&other.result)
+                };
                 let has_sibling = case.failures.iter().any(is_sibling);
                 return Ok(if has_sibling { Reaction::Similar } else { self.compare(Some(case)) });
             }
@@ -324,17 +326,28 @@ impl<'a, 'r> Experiments<'a, 'r> {
         let Some(change) = self.failed.only_interrupted(&trouble, has_arrived) else {
             return Ok(Reaction::Impossible);
         };
-        let account = self.run(change)?;
-        let is_same_execution = trouble.execution == self.failed.case.execution;
-        let observed = find(&account, usize::from(!is_same_execution), &self.failed.case);
-        let Some(&last_loss) = account.test.losses.last() else {
-            return Ok(self.reject(Flaw::Missed));
+        // Many faults interrupt a case at the same request, so the seeds share that run. Only a
+        // message that depends on the seed needs another.
+        let shared = self.baselines.interrupted(&change.plan, self.runs)?;
+        let reaction = match self.after_interruption(&trouble, &shared) {
+            Ok(Reaction::Similar | Reaction::Different) => {
+                let account = self.run(change)?;
+                self.after_interruption(&trouble, &account.test)
+            }
+            reaction => reaction,
         };
+        Ok(reaction.unwrap_or_else(|flaw| self.reject(flaw)))
+    }
+
+    fn after_interruption(&self, trouble: &CaseRun, test: &TestRecord) -> Result<Reaction, Flaw> {
+        let is_same_execution = trouble.execution == self.failed.case.execution;
+        let observed = find(test, usize::from(!is_same_execution), &self.failed.case);
+        let last_loss = *test.losses.last().ok_or(Flaw::Missed)?;
         // Where the periods of cases overlap, a failure shows which of them has lost the request.
         let has_hit_other =
-            is_same_execution && find(&account, 0, &trouble).is_some_and(CaseRun::has_failed);
+            is_same_execution && find(test, 0, trouble).is_some_and(CaseRun::has_failed);
         if observed.is_some_and(|case| case.period.start <= last_loss) && !has_hit_other {
-            return Ok(self.reject(Flaw::Disturbed));
+            return Err(Flaw::Disturbed);
         }
         Ok(self.compare(observed))
     }
@@ -396,7 +409,7 @@ impl<'a, 'r> Experiments<'a, 'r> {
             true => cases.rfind(|case| is_check(case) == is_check(own))?.execution,
             false => own.execution,
         };
-        find(account, execution.index, own)
+        find(&account.test, execution.index, own)
     }
 
     fn compare(&self, other: Option<&CaseRun>) -> Reaction {
@@ -420,8 +433,8 @@ impl<'a, 'r> Experiments<'a, 'r> {
 
 /// A case in one execution of another run, which may need fewer attempts. A hook or a whole
 /// execution is a case only if it fails, so the worst case of the execution may take its place.
-fn find<'a>(account: &'a Account, execution: usize, own: &CaseRun) -> Option<&'a CaseRun> {
-    let mut cases = account.test.cases.iter().filter(|case| case.execution.index == execution);
+fn find<'a>(test: &'a TestRecord, execution: usize, own: &CaseRun) -> Option<&'a CaseRun> {
+    let mut cases = test.cases.iter().filter(|case| case.execution.index == execution);
     let worst = cases.clone().max_by_key(|case| case.has_failed());
     let same = cases.rfind(|case| case.name == own.name && case.occurrence <= own.occurrence);
     same.or(worst.filter(|worst| !own.is_named() || !worst.has_failed()))

@@ -22,9 +22,3 @@ pub(super) fn is_recurrence(earlier: &CaseFailure, later: &CaseFailure) -> bool 
         && earlier.traffic.requests == later.traffic.requests
         && likeness(earlier, later) == Reaction::Same
 }
-
-/// Whether a case has reported both from the same line of its source.
-pub(super) fn is_same_assertion(one: &CaseFailure, other: &CaseFailure) -> bool {
-    let [own, others] = [one, other].map(|failure| failure.result.assertion.as_ref()?.position());
-    own.is_some() && own == others && one.result.case == other.result.case
-}

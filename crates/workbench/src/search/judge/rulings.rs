@@ -8,7 +8,7 @@ use super::baselines::Baselines;
 use super::changes::FailedRun;
 use super::effects::{Anomaly, FaultedRun, anomaly};
 use super::experiments::{Experiments, KnownEffect};
-use super::likeness::{is_recurrence, is_same_assertion};
+use super::likeness::is_recurrence;
 use super::runs::{Abort, Runs};
 use crate::executor::ExecuteError;
 use crate::plan::Plan;
@@ -102,7 +102,7 @@ fn of_failures<'a>(
             let depends_on_time =
                 ruling.reason == Reason::TimeSensitive && !failure.result.is_final;
             is_recurrence(earlier, failure)
-                || depends_on_time && is_same_assertion(earlier, failure)
+                || depends_on_time && earlier.result.is_of_same_assertion(&failure.result)
         });
         let mut ruling = if let Some((_, earlier)) = earlier {
             earlier.clone()

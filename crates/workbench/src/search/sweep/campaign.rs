@@ -1,43 +1,47 @@
 //! Deals the seeds of a sweep to the strategies that apply. A seed's plan depends only on its
 //! number, the options and the probe, so shards agree.
+//!
+//! The sweep of a service has an `opening`, with the planned faults in batches. In the periods that
+//! follow, each planned fault has a seed to itself. `dispatch` runs the seeds.
+
+mod dispatch;
+mod opening;
 
 use std::collections::BTreeSet;
-use std::ops::{ControlFlow, Range};
+use std::ops::Range;
 use std::sync::Arc;
 
 use glomers_check::internal::CompactSort;
 
+pub use self::dispatch::{Recorder, RunJob};
+pub use self::opening::Estimate;
+use self::opening::Opening;
+use super::batch::BatchSeed;
 use super::coverage::{PlanSize, ServiceResult, TrialResult};
 use super::effects::Roster;
 use super::grid::{self, Grid};
 use super::limits::Limits;
 use super::probe::Subject;
-use super::seed::{PROBE, Seed};
+use super::seed::{PROBE, Scope, Seed};
 use super::setup::{Reason, Setup, require};
 use super::strategies::{STRATEGIES, Strategy};
 use super::turn::{Draft, Turn};
-use super::{Behavior, SeedResult};
-use crate::executor::{ExecuteError, Executor, Job};
 use crate::plan::Plan;
-use crate::plan::service::Survey;
-use crate::run::{CheckedPlan, PlanError};
-use crate::search::judge::Run;
-use crate::search::trial::Trial;
-use crate::verdict::Conclusion;
-
-/// Runs the job of a seed.
-pub type RunJob<'a> = &'a mut dyn FnMut(Job<'_>, &Executor<'_>) -> Result<Conclusion, ExecuteError>;
+use crate::run::PlanError;
+use crate::search::trial::{Pass, Trial};
 
 /// A sweep that is ready to run.
 #[derive(Debug)]
 pub struct Campaign {
     setup: Arc<Setup>,
     members: Vec<Member>,
-    /// The member and the turn of each seed. This sequence repeats.
+    opening: Vec<Opening>,
+    /// The member and the turn of each later seed. This sequence repeats.
     period: Vec<Slot>,
-    /// The seeds that replay the failed runs of the probe. They interrupt that sequence.
+    /// The seeds that replay the failed runs of the probe. They interrupt the others.
     probe_seeds: Range<u64>,
     first_pass: u64,
+    size: PlanSize,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -78,7 +82,9 @@ impl Campaign {
             return Err(selected.find_map(describe).unwrap_or_default());
         }
         let period = deal(&mut members);
-        let writes = setup.survey().ok().map(|survey| seeds_for_writes(survey, &members, &period));
+        let opening = opening::of(&setup, &members);
+        let writes = opening.iter().filter(|seed| seed.pass == Some(Pass::First)).count() as u64;
+        let writes = setup.survey().ok().map(|_| writes);
         // The seeds of a challenge are fixed.
         let is_open = setup.limits.strategies.is_empty() && !setup.limits.is_official;
         let failed = if is_open { &setup.subject.failed_runs[..] } else { &[] };
@@ -86,7 +92,9 @@ impl Campaign {
         let start = if is_later { writes.unwrap_or(period.len() as u64) } else { 0 };
         let probe_seeds = start..start + failed.len() as u64;
         let first_pass = writes.unwrap_or(start) + failed.len() as u64;
-        Ok(Self { period, probe_seeds, first_pass, members, setup: Arc::new(setup) })
+        let planned = opening.iter().filter(|seed| seed.pass.is_some()).count();
+        let size = size(&setup, &members, (planned + failed.len()) as u64);
+        Ok(Self { opening, period, probe_seeds, first_pass, size, members, setup: Arc::new(setup) })
     }
 
     /// A sweep with all strategies, and without a probe.
@@ -94,7 +102,7 @@ impl Campaign {
         Self::new(plan, limits, Subject::default()).expect("every fault has a strategy")
     }
 
-    /// The first run of a seed.
+    /// The first run of a seed. For a batch, that is the run of its first fault alone.
     ///
     /// # Errors
     /// If the plan is invalid.
@@ -104,33 +112,77 @@ impl Campaign {
             let run = &setup.subject.failed_runs[(seed - self.probe_seeds.start) as usize];
             return Seed::of(setup, seed, run.plan(&setup.base), run.description.clone());
         }
-        let (member, draft) = self.draft(seed);
-        let (plan, variation) = self.expand(seed, &draft);
-        let mut service = setup.survey().ok().map(|it| ServiceResult::new(self.size(), it));
+        let (member, turn) = self.turn(seed);
+        let strategy = self.members[member].strategy;
+        let draft = (strategy.plan)(&turn);
+        let ((plan, variation), cases) = (self.expand(seed, &draft), turn.cases(&draft));
+        let mut service = setup.survey().ok().map(|it| ServiceResult::new(self.size, it));
         let mut planned = None;
         if let (Draft::Planned(index, trial), Some(service)) = (draft, &mut service) {
-            let earlier: usize = self.members[..member].iter().map(|it| it.trials.len()).sum();
-            service.trial = Some(TrialResult::new(earlier + index, &trial, &plan));
+            service.trial = Some(TrialResult::new(self.first_trial(member) + index, &trial, &plan));
             planned = Some(*trial);
         }
-        let strategy = Some(self.members[member].strategy);
-        Ok(Seed { strategy, trial: planned, service, ..Seed::of(setup, seed, plan, variation)? })
+        let seed = Seed::of(setup, seed, plan, variation)?;
+        Ok(Seed { strategy: Some(strategy), trial: planned, cases, service, ..seed })
+    }
+
+    /// `None` unless the seed has several planned faults.
+    fn batch<T>(&self, number: u64) -> Result<Option<BatchSeed<'_, T>>, PlanError> {
+        let opening = self.opening_of(number).filter(|opening| opening.pack.trials.len() > 1);
+        let Some(Opening { slot, pack, .. }) = opening else { return Ok(None) };
+        let (first, all) = (self.first_trial(slot.member), &self.members[slot.member].trials);
+        let trials = pack.trials.iter().map(|&index| (first + index, &all[index])).collect();
+        let variation = format!("a batch of {} planned faults", pack.trials.len());
+        let mut seed = Seed { trial: None, cases: Vec::new(), variation, ..self.seed(number)? };
+        seed.service.iter_mut().for_each(|service| service.trial = None);
+        Ok(Some(BatchSeed::new(seed, trials)))
+    }
+
+    /// The first seed after the opening that has the trial with this index, among all of the sweep.
+    fn seed_of(&self, trial: usize, scope: Scope) -> u64 {
+        let is_own = |&Slot { member, turn }: &Slot| {
+            turn < self.members[member].trials.len() && self.first_trial(member) + turn == trial
+        };
+        let position = self.period.iter().position(is_own).expect("each trial has a slot");
+        let earlier = if scope == Scope::Suite { self.period.len() } else { 0 };
+        self.opening_end() + (earlier + position) as u64
+    }
+
+    /// The index of a member's first trial, among all of the sweep.
+    fn first_trial(&self, member: usize) -> usize {
+        self.members[..member].iter().map(|earlier| earlier.trials.len()).sum()
     }
 
     /// The unchecked plan of a seed, and its description.
     pub(crate) fn plan(&self, seed: u64) -> (Plan, String) {
-        self.expand(seed, &self.draft(seed).1)
+        let (member, turn) = self.turn(seed);
+        self.expand(seed, &(self.members[member].strategy.plan)(&turn))
     }
 
-    /// The index of a seed's strategy among the members, and what it chooses.
-    fn draft(&self, seed: u64) -> (usize, Draft) {
-        let length = self.period.len() as u64;
+    /// How many earlier seeds are not those of the probe.
+    fn position(&self, seed: u64) -> u64 {
         let Range { start, end } = self.probe_seeds;
-        let position = if seed < end { seed } else { seed - (end - start) };
-        let Slot { member, turn } = self.period[(position % length) as usize];
-        let Member { strategy, trials, turns, .. } = &self.members[member];
+        if seed < end { seed } else { seed - (end - start) }
+    }
+
+    fn opening_of(&self, seed: u64) -> Option<&Opening> {
+        let position = usize::try_from(self.position(seed)).ok()?;
+        self.opening.get(position).filter(|_| !self.probe_seeds.contains(&seed))
+    }
+
+    fn opening_end(&self) -> u64 {
+        self.opening.len() as u64 + (self.probe_seeds.end - self.probe_seeds.start)
+    }
+
+    /// The index of a seed's strategy among the members, and its turn.
+    fn turn(&self, seed: u64) -> (usize, Turn<'_>) {
+        let length = self.period.len() as u64;
+        let position = self.position(seed).saturating_sub(self.opening.len() as u64);
+        let opening = self.opening_of(seed).map(|opening| opening.slot);
+        let Slot { member, turn } = opening.unwrap_or(self.period[(position % length) as usize]);
+        let Member { trials, turns, .. } = &self.members[member];
         let number = position / length * *turns as u64 + turn as u64;
-        (member, (strategy.plan)(&Turn { setup: &self.setup, seed, number, trials }))
+        (member, Turn { setup: &self.setup, seed, number, trials })
     }
 
     fn expand(&self, seed: u64, draft: &Draft) -> (Plan, String) {
@@ -138,45 +190,6 @@ impl Campaign {
             Draft::Random(plan, variation) => (Plan::clone(plan), variation.clone()),
             Draft::Planned(_, trial) => (self.setup.plan_of(trial, seed), trial.to_string()),
         }
-    }
-
-    /// Runs these seeds, and passes the results to `see` in their order, until it breaks.
-    ///
-    /// # Errors
-    /// As [`Executor::for_each`].
-    pub fn run(
-        &self,
-        executor: &Executor<'_>,
-        seeds: impl IntoIterator<Item = u64>,
-        see: impl FnMut(SeedResult) -> ControlFlow<()>,
-    ) -> Result<(), ExecuteError> {
-        let run = |seed, executor: &Executor<'_>| {
-            let execute =
-                |plan: &CheckedPlan, run: RunJob<'_>| Ok((run(Job::new(plan), executor)?, ()));
-            Ok(self.run_seed(seed, execute)?.0)
-        };
-        executor.for_each(seeds, run, see)
-    }
-
-    /// Judges one seed, and also returns the run that has its verdict. For each plan that this
-    /// takes, `execute` makes a job, passes it to its second argument, and adds its own record.
-    ///
-    /// # Errors
-    /// As [`Executor::run`].
-    pub fn run_seed<T>(
-        &self,
-        seed: u64,
-        execute: impl Fn(&CheckedPlan, RunJob<'_>) -> Result<(Conclusion, T), ExecuteError>,
-    ) -> Result<(SeedResult, Run<T>), ExecuteError> {
-        self.seed(seed)?.decide(|seed| {
-            let mut behavior = Behavior::default();
-            let (conclusion, record) = execute(&seed.plan, &mut |job, executor| {
-                let run = seed.execute(job, executor)?;
-                behavior = run.record;
-                Ok(run.conclusion)
-            })?;
-            Ok(Run { plan: seed.plan, conclusion, record: (behavior, record) })
-        })
     }
 
     /// How many seeds it takes to give each write of a service one fault, and to judge the failed
@@ -187,18 +200,21 @@ impl Campaign {
 
     /// How many seeds it takes to run every planned run once.
     pub fn seeds_needed(&self) -> u64 {
-        let last = self.period.iter().rposition(|it| !self.members[it.member].trials.is_empty());
-        last.map_or(0, |last| last as u64 + 1) + (self.probe_seeds.end - self.probe_seeds.start)
+        self.size.seeds
     }
 
-    fn size(&self) -> PlanSize {
-        PlanSize {
-            points: self.setup.survey().map_or(0, |survey| {
-                BTreeSet::from_iter(survey.points.iter().map(ToString::to_string)).len()
-            }),
-            trials: self.members.iter().map(|it| it.trials.len()).sum(),
-            seeds: self.seeds_needed(),
-        }
+    /// How many seeds a sweep with planned faults runs by default: those of its plan, and one round
+    /// of the random strategies.
+    pub fn default_seeds(&self) -> Option<u64> {
+        (self.size.trials > 0).then(|| self.opening_end())
+    }
+
+    /// `None` if no faults are planned.
+    pub fn estimate(&self) -> Option<Estimate> {
+        let PlanSize { trials: faults, seeds, .. } = self.size;
+        let planned = self.opening.iter().filter(|seed| seed.pass.is_some());
+        let runs = planned.map(|seed| seed.cost(&self.members[seed.slot.member])).sum();
+        (faults > 0).then_some(Estimate { faults, seeds, runs })
     }
 
     /// What the probe has learned.
@@ -232,36 +248,24 @@ fn takes_part(strategy: &Strategy, setup: &Setup) -> Result<(), Reason> {
     (strategy.applies)(setup)
 }
 
-/// How many seeds it takes until each write has had one fault.
-fn seeds_for_writes(survey: &Survey, members: &[Member], period: &[Slot]) -> u64 {
-    let (mut seen, mut seeds) = (BTreeSet::new(), 0);
-    for (count, slot) in (1..).zip(period) {
-        let trial = members[slot.member].trials.get(slot.turn).filter(|it| it.outage().is_none());
-        if let Some(point) = trial.and_then(|trial| trial.point.as_ref())
-            && survey.is_write(point)
-            && seen.insert(point.to_string())
-        {
-            seeds = count;
-        }
+fn size(setup: &Setup, members: &[Member], seeds: u64) -> PlanSize {
+    let points = setup.survey().into_iter().flat_map(|survey| &survey.points);
+    let trials = members.iter().flat_map(|member| &member.trials);
+    PlanSize {
+        points: BTreeSet::from_iter(points.map(ToString::to_string)).len(),
+        first_pass: trials.clone().filter(|trial| trial.pass == Pass::First).count(),
+        trials: trials.count(),
+        seeds,
     }
-    seeds
 }
 
 /// One period of a weighted round robin. In a round, the turns of each member are spread evenly.
 /// A member that has run all its trials waits for the others.
 fn deal(members: &mut [Member]) -> Vec<Slot> {
-    /// A long plan gets a larger share, so that it does not take more rounds than this.
-    const MAX_ROUNDS: usize = 3;
     const ROUND_LENGTH: usize = 1 << 16;
-    let is_long = members.iter().any(|it| it.trials.len() > it.weight);
     let mut round = Vec::new();
-    for (index, Member { weight, trials, .. }) in members.iter().enumerate() {
-        let weight = trials.len().div_ceil(MAX_ROUNDS).max(*weight);
-        // A random seed costs as much as several of the likeliest faults.
-        let delay = if is_long && trials.is_empty() { ROUND_LENGTH / 2 } else { 0 };
-        round.extend(
-            (0..weight).map(|turn| (delay + turn * (ROUND_LENGTH - delay) / weight, index)),
-        );
+    for (index, &Member { weight, .. }) in members.iter().enumerate() {
+        round.extend((0..weight).map(|turn| (turn * ROUND_LENGTH / weight, index)));
     }
     round.compact_sort_by_key(|slot| *slot);
     let mut period = Vec::new();

@@ -34,7 +34,8 @@ pub struct CaseTable {
 pub struct CaseTally {
     /// Its name.
     pub name: String,
-    /// For each of [`CaseVerdict::ALL`], the seeds in which that was its worst verdict.
+    /// For each of [`CaseVerdict::ALL`], the seeds in which that was its worst verdict. Each
+    /// fault of a batch counts.
     pub seeds: [u64; 5],
 }
 
@@ -115,11 +116,14 @@ impl CaseTable {
         let overlap = CaseResult::of_overlap();
         for result in results {
             let mut worst = BTreeMap::new();
-            for case in result.proven_cases().filter(|case| !case.is_like(&overlap)) {
-                let verdict = worst.entry(&case.case).or_insert(CaseVerdict::Survived);
+            let is_batch = result.service.as_ref().is_some_and(|service| service.batch.is_some());
+            let cases = result.proven_cases().filter(|case| !case.is_like(&overlap));
+            for (index, case) in cases.enumerate() {
+                let fault = (is_batch && !case.counts()).then_some(index);
+                let verdict = worst.entry((&case.case, fault)).or_insert(CaseVerdict::Survived);
                 *verdict = case.reason.verdict().min(*verdict);
             }
-            for (name, verdict) in worst {
+            for ((name, _), verdict) in worst {
                 let index = tallies.iter().position(|it| it.name == *name).unwrap_or_else(|| {
                     tallies.push(tally(name));
                     tallies.len() - 1

@@ -96,9 +96,13 @@ impl Cell {
 
     fn of(index: usize, results: &[SeedResult]) -> Self {
         let tried = results.iter().filter_map(|result| {
-            let trial = result.service.as_ref()?.trial.as_ref().filter(|it| it.index == index)?;
-            let doubt = Doubt::of(result).as_ref().map(Doubt::name);
-            Some(((Validity::from(result.validity), trial.is_reached, doubt), result.seed))
+            let service = result.service.as_ref()?;
+            let trial = service.trials().find(|trial| trial.index == index)?;
+            let (validity, doubt) = match service.batch {
+                Some(_) => (Validity::Valid, trial.is_excused.then_some("excused")),
+                None => (result.validity.into(), Doubt::of(result).as_ref().map(Doubt::name)),
+            };
+            Some(((validity, trial.is_reached, doubt), result.seed))
         });
         let (worst, seed) = tried.rev().max_by_key(|(rank, _)| *rank).unzip();
         let state = match worst {

@@ -3,7 +3,7 @@
 //!
 //! - `subject`: the result; `failed`: the runs that were not valid;
 //! - `recoveries`: the points at which replicas are attacked;
-//! - `baseline`, `profile`, `survey` and `singles`: the runs of a test program;
+//! - `baseline`, `profile` and `survey`: the runs of a test program; `targets`: where batches aim;
 //! - `fixtures`: the requests with which that program prepares its data.
 
 pub(crate) mod baseline;
@@ -11,10 +11,10 @@ mod failed;
 mod fixtures;
 pub(crate) mod profile;
 mod recoveries;
-mod singles;
 mod stores;
 mod subject;
 pub(super) mod survey;
+mod targets;
 
 use std::time::Duration;
 

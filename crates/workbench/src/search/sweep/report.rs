@@ -178,7 +178,11 @@ impl Report {
         );
         let planned = self.plan_coverage();
         text.extend(planned.iter().map(|coverage| {
-            if is_invalid { coverage.total() + ".\n" } else { format!("{coverage}\n") }
+            let fallbacks = coverage.fallbacks().map(|fallback| format!("It took {fallback}.\n"));
+            match is_invalid {
+                true => coverage.total() + ".\n" + &String::from_iter(fallbacks),
+                false => format!("{coverage}\n"),
+            }
         }));
         text.extend(self.episodes().map(|coverage| format!("{coverage}\n")));
         let restriction = self.results.iter().find_map(|run| run.stall_restriction.as_ref());

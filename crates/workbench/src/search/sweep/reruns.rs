@@ -36,7 +36,7 @@ pub(super) fn learn_templates(
     execute: &dyn Fn(CheckedPlan) -> Result<Conclusion, ExecuteError>,
 ) -> Result<(), ExecuteError> {
     let mut open = Vec::from_iter(results.iter_mut().filter_map(Comparison::new));
-    let is_planned = plan.load.is_planned && plan.nemesis.is_empty();
+    let is_planned = plan.load.is_planned && plan.nemesis.is_empty() && plan.batch().is_none();
     let max_reruns = if is_planned { MAX_PLANNED_RERUNS } else { MAX_RANDOM_RERUNS };
     for number in 1..=max_reruns {
         if open.is_empty() {

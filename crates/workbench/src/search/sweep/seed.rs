@@ -1,10 +1,13 @@
 //! Runs one seed, has it [judged](crate::search::judge), and describes what it has tried.
 
+mod isolation;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use glomers_check::Validity;
 
+pub(super) use self::isolation::Scope;
 use super::coverage::ServiceResult;
 use super::episodes::EpisodeCoverage;
 use super::probe::survey::fails_beside_itself;
@@ -38,6 +41,8 @@ pub struct Seed {
     pub(super) plan: CheckedPlan,
     pub(super) variation: String,
     pub(super) trial: Option<Trial>,
+    /// One of these cases should run alone.
+    pub(super) cases: Vec<String>,
     pub(super) service: Option<ServiceResult>,
     pub(super) max_work: Option<u64>,
 }
@@ -62,9 +67,19 @@ impl Seed {
             plan: CheckedPlan::new(plan)?,
             variation,
             trial: None,
+            cases: Vec::new(),
             service: None,
             max_work: setup.limits.max_work,
         })
+    }
+
+    /// The same seed with another run. That decides whether a failure counts, so it has to finish.
+    pub(super) fn with_plan(&self, plan: CheckedPlan) -> Self {
+        Self { plan, max_work: None, ..self.clone() }
+    }
+
+    pub(super) fn strategy_name(&self) -> &'static str {
+        self.strategy.map_or(PROBE, |strategy| strategy.name)
     }
 
     /// Calls `execute` with each plan that its verdict needs. Most seeds need only their own.
@@ -72,12 +87,24 @@ impl Seed {
         mut self,
         execute: impl Fn(Self) -> Result<Run<(Behavior, T)>, ExecuteError>,
     ) -> Result<(SeedResult, Run<T>), ExecuteError> {
+        if glomers_world::HAS_SUPERVISOR && !self.cases.is_empty() {
+            let suite = self.clone();
+            self.isolate(&|plan| Ok(execute(suite.with_plan(plan))?.conclusion.facts.account))?;
+        }
         let mut first = execute(self.clone())?;
         if self.aim_again(&first.conclusion)? {
             first = execute(self.clone())?;
         }
-        // A control run decides whether a failure counts, so it has to finish.
-        let control = |plan| execute(Self { plan, max_work: None, ..self.clone() });
+        self.judge(first, execute)
+    }
+
+    /// The same, once its `first` run has ended.
+    pub(super) fn judge<T>(
+        &self,
+        first: Run<(Behavior, T)>,
+        execute: impl Fn(Self) -> Result<Run<(Behavior, T)>, ExecuteError>,
+    ) -> Result<(SeedResult, Run<T>), ExecuteError> {
+        let control = |plan| execute(self.with_plan(plan));
         let baselines = Some(&self.setup.baselines);
         let judged = judge_with(first, Policy::of(&self.plan), baselines, &control)?;
         let mut result = self.result(&judged);
@@ -109,14 +136,18 @@ impl Seed {
         let actual = self.trial.as_ref().map(|trial| trial.describe(&run.facts.account));
         let mut result = SeedResult {
             variation: actual.unwrap_or_else(|| self.variation.clone()),
-            strategy: self.strategy.map_or(PROBE, |strategy| strategy.name).to_owned(),
-            effects: effects(plan, run),
+            strategy: self.strategy_name().to_owned(),
+            effects: effects(plan, [run]),
             ..SeedResult::of(
                 self.number,
                 judged,
                 self.strategy.is_some() && !self.variation.is_empty(),
             )
         };
+        if self.setup.survey().is_ok() {
+            // The coverage says what was left out.
+            (result.omission, result.succeeded_under_faults) = (None, None);
+        }
         let Some(strategy) = self.strategy else { return result };
         if let Some(service) = &self.service {
             add_coverage(&mut result, service.clone(), judged);
@@ -142,7 +173,10 @@ impl Seed {
             && let Some(trial) = &mut self.trial
             && trial.aim_again(&self.plan.hosts(), &account.requests).is_some()
         {
-            self.plan = CheckedPlan::new(self.setup.plan_of(trial, self.number))?;
+            let mut plan = self.setup.plan_of(trial, self.number);
+            plan.test_rules
+                .extend(self.plan.test_rules.iter().filter(|it| it.is_learned()).cloned());
+            self.plan = CheckedPlan::new(plan)?;
             self.variation = trial.to_string();
             return Ok(true);
         }
@@ -219,18 +253,21 @@ fn add_coverage<T>(result: &mut SeedResult, mut service: ServiceResult, judged: 
     if let Some(sentence) = clash.filter(|_| result.validity == Verdict::Valid) {
         service.no_overlap = Some(fails_beside_itself(sentence));
     }
-    // The coverage says what was left out.
-    (result.service, result.omission) = (Some(service), None);
-    result.succeeded_under_faults = None;
+    result.service = Some(service);
 }
 
 /// How often each kind of fault has affected something.
-fn effects(plan: &Plan, run: &Conclusion) -> BTreeMap<String, u64> {
-    let faults = run.facts.account.hits().map(|fault| fault_name(plan, &fault.name));
-    let overlaps = run.facts.executions.windows(2).filter(|pair| pair[1].start < pair[0].end);
+pub(super) fn effects<'a>(
+    plan: &Plan,
+    runs: impl IntoIterator<Item = &'a Conclusion>,
+) -> BTreeMap<String, u64> {
     let mut effects = BTreeMap::new();
-    for name in faults.chain(overlaps.map(|_| OVERLAP)) {
-        *effects.entry(name.to_owned()).or_default() += 1;
+    for Conclusion { facts, .. } in runs {
+        let faults = facts.account.hits().map(|fault| fault_name(plan, &fault.name));
+        let overlaps = facts.executions.windows(2).filter(|pair| pair[1].start < pair[0].end);
+        for name in faults.chain(overlaps.map(|_| OVERLAP)) {
+            *effects.entry(name.to_owned()).or_default() += 1;
+        }
     }
     effects
 }

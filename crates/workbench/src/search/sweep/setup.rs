@@ -34,6 +34,8 @@ pub(super) struct Setup {
     /// The attacks on its recoveries, by rank.
     pub(super) episodes: Vec<Episode>,
     pub(super) baselines: Baselines,
+    /// Whether its test has the command `case`.
+    pub(super) selects_cases: bool,
 }
 
 impl Setup {
@@ -53,7 +55,15 @@ impl Setup {
         let is_probed = HAS_SUPERVISOR && !subject.recoveries.is_empty();
         let episodes =
             if is_probed { episodes::ranked(&base, &limits, &subject) } else { Vec::new() };
-        Self { baselines: Baselines::new(base.clone()), base, limits, subject, episodes }
+        let selects_cases = subject.survey.is_some() && base.test_options().selects_cases;
+        Self {
+            baselines: Baselines::new(base.clone()),
+            base,
+            limits,
+            subject,
+            episodes,
+            selects_cases,
+        }
     }
 
     /// Whether a seed may have this fault.

@@ -1,5 +1,6 @@
 //! The steps with which a strategy plans one seed. They change only what the options leave open.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use glomers_node::Random;
@@ -54,9 +55,25 @@ impl Turn<'_> {
         items[(self.number % items.len() as u64) as usize]
     }
 
-    /// Whether the strategy has run all its trials before.
+    /// Whether each trial of the strategy has had its seeds: one alone, and one with the suite.
     pub(super) fn is_repetition(&self) -> bool {
-        self.number >= self.trials.len() as u64
+        self.number >= self.trials.len() as u64 * if self.setup.selects_cases { 2 } else { 1 }
+    }
+
+    /// The run of a draft should be limited to one of these cases.
+    pub(super) fn cases(&self, draft: &Draft) -> Vec<String> {
+        let (true, Ok(survey)) = (self.setup.selects_cases, self.setup.survey()) else {
+            return Vec::new();
+        };
+        match draft {
+            Draft::Planned(..) if self.number / self.trials.len() as u64 == 1 => Vec::new(),
+            Draft::Planned(_, trial) => trial.cases(survey).to_vec(),
+            Draft::Random(..) => {
+                let known = survey.points.iter().flat_map(|point| &point.context.case);
+                let all = Vec::from_iter(BTreeSet::from_iter(known.chain(&survey.shared_cases)));
+                Vec::from_iter(self.stream("case").choose(&all).copied().cloned())
+            }
+        }
     }
 
     /// The next planned run. Repetitions aim at other occurrences of its point.
@@ -73,8 +90,6 @@ impl Turn<'_> {
     pub(super) fn begin(&self, faults: &[&str]) -> Plan {
         let nemesis = faults.iter().map(|&name| name.to_owned()).collect();
         let mut plan = Plan { seed: self.seed, nemesis, ..self.setup.base.clone() };
-        let singles = self.setup.survey().map_or(&[][..], |survey| &survey.singles);
-        plan.test_rules.extend(self.stream("case").choose(singles).cloned().map(TestRule::Only));
         self.shorten(&mut plan, Duration::from_secs(FIRST_LENGTH_S + self.seed / 2));
         plan
     }

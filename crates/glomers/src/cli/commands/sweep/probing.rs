@@ -1,9 +1,12 @@
 //! Shows the progress of a cluster's probe, and estimates the plan's time from its runs.
 
 use std::any::Any;
+use std::num::NonZero;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::thread;
 use std::time::Duration;
 
+use glomers_protocol::text::count;
 use glomers_workbench::executor::{Executor, Nodes};
 use glomers_workbench::internal::{Limits, ProbeError, Subject, probe};
 use glomers_workbench::plan::Plan;
@@ -11,9 +14,11 @@ use glomers_workbench::run::RunError;
 use glomers_workbench::run::cluster::Hosting;
 
 use super::SweepArguments;
+use super::run::Test;
 use crate::cli::settings::Settings;
 use crate::cli::terminal::bar::Bar;
-use crate::cli::terminal::search::SearchProgress;
+use crate::cli::terminal::output;
+use crate::cli::terminal::search::{SearchProgress, rough_time};
 use crate::platform::clock::Stopwatch;
 use crate::platform::signals;
 use crate::store::run_directory::manifest::NodeProgram;
@@ -38,6 +43,24 @@ impl SweepArguments {
         let subject = probe(plan, limits, &executor.until(signals::cancel()))?;
         let runs = nodes.runs.lock().unwrap_or_else(PoisonError::into_inner);
         Ok((subject, runs.time.checked_div(runs.count)))
+    }
+
+    /// Prints the size of a service's plan and its estimated time, except for a single seed.
+    pub(super) fn announce_plan(&self, test: &Test, mean_run: Option<Duration>) {
+        let estimate = test.campaign.estimate().filter(|_| self.seeds.end - self.seeds.start > 1);
+        let Some((estimate, mean_run)) = estimate.zip(mean_run) else { return };
+        let cpus = thread::available_parallelism().map_or(1, NonZero::get);
+        let jobs = self.jobs.map_or(cpus, NonZero::get).min(cpus) as u64;
+        let parallel = jobs.saturating_mul(test.shard.count).min(estimate.seeds).max(1);
+        let time = mean_run.mul_f64(estimate.runs / parallel as f64).max(Duration::from_secs(1));
+        output::note(&format!(
+            "Planned {} in {}: about {} with {}{}, and more for each finding.",
+            count(estimate.faults as u64, "fault"),
+            count(estimate.seeds, "seed"),
+            rough_time(time),
+            count(jobs, "job"),
+            if test.shard.count > 1 { " per shard" } else { "" },
+        ));
     }
 }
 

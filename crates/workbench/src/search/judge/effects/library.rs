@@ -11,7 +11,6 @@ use crate::plan::cases::{Effect, Extent, Flaw, Write, WriteOutcome};
 use crate::run::account::Account;
 use crate::run::nemeses::REACTION_TIME;
 use crate::run::test_host::CaseRun;
-use crate::search::bypass::bypassed_stores;
 use crate::search::judge::baselines::FixedParts;
 use crate::search::judge::runs::{Abort, Runs};
 
@@ -25,14 +24,8 @@ pub(super) fn anomaly(
     context: &Context<'_>,
     runs: &mut Runs<'_>,
 ) -> Result<Option<Anomaly>, Abort> {
-    let account = context.run.account;
-    let calls = context.calls(account);
-    let Some(hit) = unanswered(context, &calls) else { return Ok(None) };
-    let has_passed = !execution(context, account).any(CaseRun::has_failed);
-    let actual = Actual { commits: commits(context, &calls, Some(account)), hit, has_passed };
-    if !actual.is_suspect(context) {
-        return Ok(None);
-    }
+    let calls = context.calls(context.run.account);
+    let Some(actual) = suspect(context, &calls) else { return Ok(None) };
     let reference = context.vary(context.without_fault(), context.start, runs)?;
     let expected = context.calls(&reference.account);
     let expected = commits(context, &expected, Some(&reference.account));
@@ -45,11 +38,19 @@ pub(super) fn anomaly(
     let following = actual.commits.iter().find(|call| call.at() > context.start.max(commit.at()));
     let hold = following.map_or(context.case.period.end, |call| call.at());
     let found = missing(context, &reference, commit, hold.saturating_sub(REACTION_TIME), runs)?;
-    Ok(found.map(|anomaly| Anomaly { needs_symptom: !has_passed, ..anomaly }))
+    Ok(found.map(|anomaly| Anomaly { needs_symptom: !actual.has_passed, ..anomaly }))
+}
+
+/// The library's commits, if they need a closer look.
+pub(super) fn suspect<'a>(context: &Context<'_>, calls: &'a Calls<'a>) -> Option<Actual<'a>> {
+    let (account, hit) = (context.run.account, unanswered(context, calls)?);
+    let has_passed = !execution(context, account).any(CaseRun::has_failed);
+    let actual = Actual { commits: commits(context, calls, Some(account)), hit, has_passed };
+    actual.is_suspect(context).then_some(actual)
 }
 
 /// What the library has done in the faulted execution.
-struct Actual<'a> {
+pub(super) struct Actual<'a> {
     commits: Vec<&'a Call<'a>>,
     /// The request that the fault has hit.
     hit: &'a Call<'a>,
@@ -59,7 +60,7 @@ struct Actual<'a> {
 impl Actual<'_> {
     fn is_suspect(&self, context: &Context<'_>) -> bool {
         let parts = FixedParts::of(&context.run.account.exchanges);
-        let usual = Calls::new(&context.baseline.exchanges, &parts, &context.stores);
+        let usual = Calls::new(&context.baseline.account.exchanges, &parts, &context.stores);
         let usual = Counts::of(&commits(context, &usual, None));
         if self.has_passed {
             return Counts::of(&self.commits) != usual;
@@ -128,9 +129,8 @@ fn commits<'a>(
     let end = run.and_then(|run| execution(context, run).map(|case| case.period.end).max());
     let period =
         end.map_or(Duration::ZERO..=Duration::MAX, |end| context.case.execution.start..=end);
-    let bypassed = bypassed_stores(&context.run.plan.hosts(), &context.baseline.exchanges);
     let own = calls.of_test().filter(|call| call.is_commit && period.contains(&call.at()));
-    own.filter(|call| !bypassed.contains(&call.request().dest)).collect()
+    own.filter(|call| !context.baseline.bypassed.contains(&call.request().dest)).collect()
 }
 
 /// Each range of the case's commits from one before the fault to the next with the same name.

@@ -13,10 +13,11 @@ use super::usual::Usual;
 use super::{Anomaly, Context, Variant, held};
 use crate::run::nemeses::REACTION_TIME;
 use crate::run::requests::{Status, name};
+use crate::search::judge::baselines::FixedParts;
 use crate::search::judge::runs::{Abort, Runs};
 
 /// The test's last request before the fault.
-struct Request<'a> {
+pub(super) struct Request<'a> {
     /// The request and the test's retries of it.
     attempts: Vec<&'a Call<'a>>,
     /// The test's next request, in the same execution.
@@ -28,12 +29,9 @@ pub(super) fn anomaly(
     runs: &mut Runs<'_>,
 ) -> Result<Option<Anomaly>, Abort> {
     let calls = context.calls(context.run.account);
-    let usual = Usual::of(context.baseline, context.run.account, &context.stores);
-    let Some(request) = Request::find(context, &calls, &usual) else { return Ok(None) };
-    let answer = request.answer(context, &usual);
-    if !is_suspect(&calls, &usual, &request, answer) {
-        return Ok(None);
-    }
+    let parts = FixedParts::of(&context.run.account.exchanges);
+    let usual = Usual::of(context.baseline, &parts, &context.stores);
+    let Some((request, answer)) = suspect(context, &calls, &usual) else { return Ok(None) };
     let hold = request.end(context).max(context.start);
     let end = context.recovered_at().max(hold + context.run.recovery);
     let expected =
@@ -47,12 +45,30 @@ pub(super) fn anomaly(
     compare(context, &request, answer, [&expected, &actual], end, runs)
 }
 
-/// Most faults leave all commits as they are, or fail a request before its first one.
-fn is_suspect(calls: &Calls<'_>, usual: &Usual<'_>, request: &Request<'_>, answer: Answer) -> bool {
+/// The request of the fault, if its commits need a closer look. Most faults leave them as they are,
+/// or fail the request before its first commit or after its last one.
+pub(super) fn suspect<'a>(
+    context: &Context<'_>,
+    calls: &'a Calls<'a>,
+    usual: &Usual<'_>,
+) -> Option<(Request<'a>, Answer)> {
+    let request = Request::find(context, calls, usual)?;
+    let answer = request.answer(context, usual);
     let (actual, expected) = (usual.commits(calls), usual.commits(&usual.calls));
     let period = request.first().at()..request.next.map_or(Duration::MAX, Call::at);
-    Counts::of(&actual) != Counts::of(&expected)
-        && (answer == Answer::Usual || actual.iter().any(|commit| period.contains(&commit.at())))
+    let own = Vec::from_iter(actual.iter().copied().filter(|it| period.contains(&it.at())));
+    let is_complete = || {
+        let mut steps = usual.steps(&request.first().name).peekable();
+        steps.peek().is_some()
+            && steps
+                .all(|(it, _)| Counts::of(&usual.commits_of(&usual.calls, it)) == Counts::of(&own))
+            && usual.background(calls).is_empty()
+            && usual.background(&usual.calls).is_empty()
+    };
+    let is_suspect = Counts::of(&actual) != Counts::of(&expected)
+        && (answer == Answer::Usual || !own.is_empty())
+        && !(answer == Answer::Failure && is_complete());
+    is_suspect.then_some((request, answer))
 }
 
 /// Compares the syncs of the runs without and with the fault, and then their data.
@@ -66,8 +82,9 @@ fn compare(
 ) -> Result<Option<Anomaly>, Abort> {
     // Only the other cases may show that a write is routine.
     let suite = context.baselines.of_suite(runs)?;
-    let [mut usual, in_suite] = [context.baseline, &suite]
-        .map(|baseline| Usual::of(baseline, &variants[0].account, &context.stores));
+    let parts = FixedParts::of(&variants[0].account.exchanges);
+    let [mut usual, in_suite] =
+        [context.baseline, &suite].map(|baseline| Usual::of(baseline, &parts, &context.stores));
     usual.ignored.extend(in_suite.ignored);
     let calls = variants.map(|variant| context.calls(&variant.account));
     let period = request.start_of_work(&calls[0], &usual)..end;
@@ -173,10 +190,8 @@ impl<'a> Request<'a> {
 
     /// When the test last sent a request that writes. A worker may still be busy with that one.
     fn start_of_work(&self, without_fault: &Calls<'_>, usual: &Usual<'_>) -> Duration {
-        let writes = |call: &&Call<'_>| {
-            let commits = without_fault.commits_of(call);
-            call.is_commit || commits.iter().any(|commit| !usual.ignored.contains(&commit.name))
-        };
+        let writes =
+            |call: &&Call<'_>| call.is_commit || !usual.commits_of(without_fault, call).is_empty();
         without_fault.of_test().rfind(writes).map_or(Duration::ZERO, Call::at)
     }
 

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use glomers_protocol::NodeId;
 
 use super::calls::{Call, Calls};
-use crate::run::account::Account;
 use crate::search::judge::baselines::{Baseline, FixedParts};
 
 /// Where no request is known to be a read, a write is routine if all routes make it, and there are
@@ -20,8 +19,8 @@ pub(super) struct Usual<'a> {
 }
 
 impl<'a> Usual<'a> {
-    pub(super) fn of(baseline: &'a Baseline, other: &Account, stores: &[NodeId]) -> Self {
-        let calls = Calls::new(&baseline.exchanges, &FixedParts::of(&other.exchanges), stores);
+    pub(super) fn of(baseline: &'a Baseline, other: &FixedParts, stores: &[NodeId]) -> Self {
+        let calls = Calls::new(&baseline.account.exchanges, other, stores);
         let idle =
             calls.of_servers().filter(|call| call.is_commit && call.at() >= baseline.idle_from);
         let ignored = idle.map(|call| &call.name).chain(routine_writes(&calls)).cloned().collect();
@@ -32,6 +31,24 @@ impl<'a> Usual<'a> {
     pub(super) fn commits<'c>(&self, calls: &'c Calls<'c>) -> Vec<&'c Call<'c>> {
         let commits = calls.of_servers().filter(|call| call.is_commit);
         commits.filter(|commit| !self.ignored.contains(&commit.name)).collect()
+    }
+
+    /// Those of them that a request causes before its reply.
+    pub(super) fn commits_of<'c>(
+        &self,
+        calls: &'c Calls<'c>,
+        call: &Call<'_>,
+    ) -> Vec<&'c Call<'c>> {
+        let mut commits = calls.commits_of(call);
+        commits.retain(|commit| !self.ignored.contains(&commit.name));
+        commits
+    }
+
+    /// Those for which no request of the test was waiting.
+    pub(super) fn background<'c>(&self, calls: &'c Calls<'c>) -> Vec<&'c Call<'c>> {
+        let awaited = calls.of_test().flat_map(|call| calls.commits_of(call));
+        let awaited = BTreeSet::from_iter(awaited.map(|commit| commit.index));
+        self.commits(calls).into_iter().filter(|commit| !awaited.contains(&commit.index)).collect()
     }
 
     /// Each request of the test with this name, and the one after it.

@@ -4,6 +4,7 @@ use std::time::Duration;
 use glomers_node::Random;
 
 use super::*;
+use crate::plan::batch::Target;
 use crate::plan::episodes::{self, Recovery, Strike};
 use crate::plan::service::{Context, Point, PointKind, Survey};
 use crate::plan::{ClusterFile, KillStorage};
@@ -16,7 +17,7 @@ const CLIENT: &str = "[client]\nrun = 'client'";
 const TEST: &str = "[test]\nrun = 'test'";
 
 fn cluster(workload: &str, keys: &str, driver: &str) -> Plan {
-    let text = format!("version = 3\n[host.db]\nrun = 'db'\ncount = 3\n{keys}\n{driver}");
+    let text = format!("version = 4\n[host.db]\nrun = 'db'\ncount = 3\n{keys}\n{driver}");
     let file = ClusterFile::new("/cluster.toml", text, Vec::new());
     let nodes = file.nodes().expect("the file is valid");
     Plan { nodes, concurrency: 3, cluster: Some(file), ..Plan::new(workload, 0) }
@@ -153,9 +154,10 @@ fn every_plan_respects_the_options() {
 fn each_strategy_gets_one_of_the_first_seeds_and_its_share_of_the_rest() {
     for case in 0..150 {
         let Campaign { members, period, .. } = any_campaign(case);
-        let is_long = members.iter().any(|it| it.trials.len() > it.weight);
-        let first = (0..members.len()).filter(|&it| !is_long || !members[it].trials.is_empty());
-        assert!(first.zip(&period).all(|(member, slot)| member == slot.member), "case {case}");
+        assert!(
+            period.iter().map(|it| it.member).take(members.len()).eq(0..members.len()),
+            "{case}"
+        );
         let rounds = members.iter().map(|it| it.trials.len().div_ceil(it.weight));
         let rounds = rounds.fold(1, usize::max);
         for (index, Member { strategy, weight, trials, .. }) in members.iter().enumerate() {
@@ -166,15 +168,84 @@ fn each_strategy_gets_one_of_the_first_seeds_and_its_share_of_the_rest() {
     }
 }
 
+/// A service whose cases have two points each: a write and a read.
+fn suite(cases: usize) -> Campaign {
+    let plan =
+        cluster("test", "operator.compact = 'compact'", &format!("{TEST}\ncase = 'test {{case}}'"));
+    let mut survey = survey(&plan, 2 * cases as u64);
+    survey.cases = (0..cases).map(|case| format!("case {case}")).collect();
+    for (index, point) in survey.points.iter_mut().enumerate() {
+        let (Point { src, dest, words, .. }, case) = (point.clone(), survey.cases.get(index / 2));
+        (point.causes_sync, point.context.case) = (index % 2 == 0, case.cloned());
+        point.context.target = Some(Target {
+            src,
+            dest,
+            words,
+            after: None,
+            position: index + 1,
+            skip: 0,
+            case: case.cloned(),
+            is_commit: point.causes_sync,
+            earlier_syncs: 0,
+        });
+    }
+    survey.points.push(Point { kind: PointKind::Sync, ..survey.points[1].clone() });
+    let subject = Subject { survey: Some(survey), ..durable(&plan, true) };
+    Campaign::new(plan, no_options(), subject).unwrap()
+}
+
+/// The trials of each seed of the plan, with their indices.
+fn planned(campaign: &Campaign) -> impl Iterator<Item = Vec<(usize, &Trial)>> {
+    (0..campaign.seeds_needed()).map(|seed| {
+        let Opening { slot, pack, .. } = campaign.opening_of(seed).expect("it is planned");
+        let (first, all) =
+            (campaign.first_trial(slot.member), &campaign.members[slot.member].trials);
+        pack.trials.iter().map(|&index| (first + index, &all[index])).collect()
+    })
+}
+
 #[test]
 fn the_stated_number_of_seeds_runs_every_trial_once() {
-    let plan = cluster("test", "operator.compact = 'compact'", TEST);
-    let subject = Subject { survey: Some(survey(&plan, 12)), ..durable(&plan, true) };
-    let campaign = Campaign::new(plan, no_options(), subject).unwrap();
-    let index = |seed| Some(campaign.seed(seed).ok()?.service?.trial?.index);
-    let mut indices: Vec<_> = (0..campaign.seeds_needed()).filter_map(index).collect();
+    let mut indices = Vec::from_iter(planned(&suite(6)).flatten().map(|(index, _)| index));
     indices.sort_unstable();
-    assert_eq!(indices, Vec::from_iter(0..12 * 4 + 10 + 3 + 6));
+    assert_eq!(indices, Vec::from_iter(0..12 * 4 + 2 + 10 + 3 + 6));
+}
+
+#[test]
+fn writes_come_first_and_random_faults_last() {
+    let campaign = suite(6);
+    let seeds = Vec::from_iter(planned(&campaign));
+    let first = seeds[0].iter().map(|(_, trial)| trial.point.clone().unwrap().words);
+    assert!(first.eq([0, 2, 4, 6, 8, 10].map(|write| format!("put{write}"))));
+    assert_eq!(campaign.first_pass(), 1);
+    assert!(seeds.iter().flatten().map(|(_, trial)| trial.pass).is_sorted());
+    let mut random = campaign.seeds_needed()..campaign.default_seeds().unwrap();
+    assert!(!random.is_empty() && random.all(|it| campaign.seed(it).unwrap().trial.is_none()));
+}
+
+#[test]
+fn the_faults_of_a_batch_restart_the_same_hosts() {
+    for batch in planned(&suite(6)) {
+        assert!(batch.iter().all(|(_, trial)| trial.restarted() == batch[0].1.restarted()));
+    }
+}
+
+#[test]
+fn each_trial_has_a_later_seed_with_its_case_and_one_with_the_suite() {
+    let campaign = suite(6);
+    for (index, trial) in planned(&campaign).flatten() {
+        for (scope, case) in
+            [(Scope::Case, trial.cases(campaign.setup.survey().unwrap())), (Scope::Suite, &[])]
+        {
+            let seed = campaign.seed(campaign.seed_of(index, scope)).unwrap();
+            assert_eq!((seed.trial.as_ref(), &seed.cases[..]), (Some(trial), case));
+        }
+    }
+}
+
+#[test]
+fn a_larger_suite_takes_no_more_seeds() {
+    assert_eq!(suite(400).seeds_needed(), suite(40).seeds_needed());
 }
 
 #[test]

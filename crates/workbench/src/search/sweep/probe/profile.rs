@@ -10,6 +10,7 @@ use crate::plan::cases::CaseResult;
 use crate::plan::service::{Point, PointKind, TestRule};
 use crate::plan::{FaultScript, KillStorage, Plan};
 use crate::run::CheckedPlan;
+use crate::run::account::Account;
 use crate::run::test_host::{CaseFailure, CaseRun};
 use crate::search::judge::Run;
 use crate::search::points::points;
@@ -43,7 +44,7 @@ impl TestProfile {
         Self {
             duration: duration(baseline),
             cases: distinct(names.filter(|name| *name != CaseResult::CHECK)),
-            rules: expectations(baseline).collect(),
+            rules: expectations(&baseline.facts.account).collect(),
         }
     }
 
@@ -96,14 +97,14 @@ pub(super) fn lost_requests(probe: &Plan, baseline: &Conclusion) -> Plan {
 }
 
 /// What might look like a failure, but also happens in this run without faults.
-pub(crate) fn expectations(run: &Conclusion) -> impl Iterator<Item = TestRule> {
-    let hashes = cases(run).iter().flat_map(|case| case.traffic.errors.union(&case.log_entries));
-    let plan = run.facts.account.test.is_unplanned.then_some(TestRule::Unplanned);
+pub(crate) fn expectations(Account { test, .. }: &Account) -> impl Iterator<Item = TestRule> {
+    let hashes = test.cases.iter().flat_map(|case| case.traffic.errors.union(&case.log_entries));
+    let plan = test.is_unplanned.then_some(TestRule::Unplanned);
     hashes.copied().map(TestRule::Expects).chain(plan)
 }
 
 /// How long the first execution has taken.
-pub(super) fn duration(Conclusion { facts, .. }: &Conclusion) -> Duration {
+fn duration(Conclusion { facts, .. }: &Conclusion) -> Duration {
     facts.executions.first().map_or(Duration::ZERO, |it| it.end.saturating_sub(facts.account.ready))
 }
 
@@ -116,7 +117,14 @@ pub(super) fn cases(run: &Conclusion) -> &[CaseRun] {
     &run.facts.account.test.cases
 }
 
-pub(super) fn distinct<'a>(names: impl Iterator<Item = &'a String>) -> Vec<String> {
+/// The cases that may have sent requests, at unknown times.
+pub(super) fn shared_cases(run: &Conclusion) -> Vec<String> {
+    let test = &run.facts.account.test;
+    let shared = test.cases.iter().filter(|case| case.likely_period.is_none());
+    distinct(shared.filter(|case| !test.writes_in(&case.period).is_empty()).map(|case| &case.name))
+}
+
+fn distinct<'a>(names: impl Iterator<Item = &'a String>) -> Vec<String> {
     let mut seen = BTreeSet::new();
     names.filter(|name| seen.insert(*name)).cloned().collect()
 }

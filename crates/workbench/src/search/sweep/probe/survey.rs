@@ -7,10 +7,10 @@ use glomers_protocol::NodeId;
 
 use super::failed::FailedProbe;
 use super::fixtures::{Flushes, remove_bypasses};
-use super::profile::{TestProfile, cases, has_failed, lost_requests};
-use super::singles::single_out;
+use super::profile::{TestProfile, cases, has_failed, lost_requests, shared_cases};
 use super::stores::blind_spots;
 use super::subject::Subject;
+use super::targets::Reference;
 use crate::executor::{ExecuteError, Executor};
 use crate::plan::service::{Point, PointKind, Survey};
 use crate::plan::{FaultScript, Plan, PlannedHost};
@@ -80,21 +80,21 @@ pub(super) fn survey(
     let caps = caps(requests(baseline), &points);
     remove_bypasses(&plan.hosts(), &baseline.facts.account.exchanges, &mut points);
     flushes.demote(&mut points);
+    let reference = Reference::new(&baseline.facts.account, &vocabulary);
+    points.iter_mut().for_each(|point| point.context.target = reference.target(point));
     let flush = flushes.prevent_overlap(is_clash).filter(|_| limits.swarm.clients);
     let clash = runs.clash.map(|run| fails_beside_itself(&run.conclusion.sentence));
-    let mut survey = Survey {
+    let survey = Survey {
         duration: profile.duration,
         caps,
         points,
         no_overlap: ruled_out.map(str::to_owned).or(flush.clone()).or(clash),
         has_clash: is_clash && flush.is_none() && !may_clash(plan, baseline),
         cases: profile.cases,
-        singles: Vec::new(),
+        shared_cases: shared_cases(baseline),
+        sequence: reference.sequence,
         blind_spots: blind_spots(&plan.hosts(), &baseline.facts.account),
     };
-    if plan.test_options().selects_cases {
-        single_out(&probe, baseline, &mut survey, &mut subject.test_rules, &vocabulary, executor)?;
-    }
     Ok(Subject { survey: Some(survey), ..subject })
 }
 

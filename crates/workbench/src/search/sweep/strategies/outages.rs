@@ -91,7 +91,7 @@ fn outage(
 ) -> Trial {
     let mut hosts = names(role);
     let requests = requests_of(survey, &hosts);
-    let mut point = requests.get(round % requests.len().max(1)).copied();
+    let point = requests.get(round % requests.len().max(1)).copied();
     if lasts != LONG && (kind, lasts) != (Outage::Kill, MEDIUM) {
         hosts.retain(|host| point.is_none_or(|it| [&it.src, &it.dest].contains(&host)));
         hosts.truncate(1);
@@ -101,8 +101,6 @@ fn outage(
         requests.iter().any(|it| hosts.contains(&it.dest) && plan.nodes.contains(&it.src));
     if (kind, lasts) == (Outage::Kill, MEDIUM) && has_caller && !plan.test_options().runs_once {
         kind = Outage::Busy(BUSY_CASES.div_ceil(survey.cases.len().max(1)));
-        // With a point, each execution might be a single case.
-        point.take_if(|it| it.context.alone.is_some());
     }
     Trial::new(Action::Outage { kind, hosts, lasts }, point, survey.duration)
 }

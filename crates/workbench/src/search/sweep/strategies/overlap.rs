@@ -3,7 +3,7 @@
 use super::{OVERLAP, Strategy};
 use crate::plan::service::Survey;
 use crate::search::sweep::setup::Setup;
-use crate::search::trial::{Action, Trial};
+use crate::search::trial::{Action, Pass, Trial};
 
 pub(super) const STRATEGY: Strategy = Strategy {
     name: "overlap",
@@ -22,7 +22,10 @@ pub(super) const STRATEGY: Strategy = Strategy {
 
 fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
     let counts = if setup.limits.swarm.clients { [2, 3, 4] } else { [setup.base.concurrency; 3] };
-    // One run is enough to show a clash.
+    // One run is enough to show a clash. The probe has seen it, so it need not wait for the reads.
+    let pass = if survey.has_clash { Pass::Writes } else { Pass::Rest };
     let counts = counts.into_iter().take(if survey.has_clash { 1 } else { counts.len() });
-    counts.map(|count| Trial::new(Action::Overlap(count), None, survey.duration)).collect()
+    counts
+        .map(|count| Trial { pass, ..Trial::new(Action::Overlap(count), None, survey.duration) })
+        .collect()
 }

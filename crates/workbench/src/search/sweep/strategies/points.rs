@@ -1,5 +1,7 @@
 //! One fault at each kind of request and sync of a service's test.
 
+use std::collections::BTreeSet;
+
 use glomers_check::internal::CompactSort;
 use glomers_protocol::NodeId;
 
@@ -10,7 +12,7 @@ use crate::plan::service::{Context, Point, PointKind, Survey, TestRule};
 use crate::run::requests::{MIN_WAIT, name};
 use crate::search::points::is_commit;
 use crate::search::sweep::setup::{Reason, Setup, require};
-use crate::search::trial::{Action, Trial};
+use crate::search::trial::{Action, Pass, Trial};
 
 pub(super) const STRATEGY: Strategy = Strategy {
     name: "points",
@@ -33,7 +35,8 @@ fn applies(setup: &Setup) -> Result<(), Reason> {
     require(!trials(setup, survey).is_empty(), "ruled out by the key `faults`")
 }
 
-/// Requests that cause a sync come first, since they change something, and routine ones last.
+/// Writes come first, and routine requests last. The first fault of a write is its lost reply,
+/// which needs no restart.
 fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
     let hosts = setup.base.hosts();
     let requests = || survey.points.iter().filter(|it| it.kind != PointKind::Sync);
@@ -43,7 +46,7 @@ fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
     let has_application = requests().any(|it| it.src != test);
     let is_fragile =
         setup.base.test_rules.contains(&TestRule::Fragile) && !setup.base.test_options().has_check;
-    let mut ranked = Vec::new();
+    let (mut ranked, mut writes) = (Vec::new(), BTreeSet::new());
     for point in &survey.points {
         let find = |name: &NodeId| hosts.iter().find(|host| host.name == *name);
         let Some((src, dest)) = find(&point.src).zip(find(&point.dest)) else { continue };
@@ -64,8 +67,8 @@ fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
             )
         };
         let actions = [
-            (Action::KillSender, !is_sync && may_kill),
             (Action::LoseReply, may_lose && point.is_answered),
+            (Action::KillSender, !is_sync && may_kill),
             (Action::LoseRequest, may_lose),
             (Action::LateReply, point.is_answered && src.accepts("slow") && dest.accepts("slow")),
             // All kills of a run have the same effect on disks.
@@ -83,6 +86,7 @@ fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
         let penalties = [(!point.causes_sync, 5), (is_routine, 10), (is_second, 10)];
         let penalties = penalties.map(|(applies, penalty)| if applies { penalty } else { 0 });
         let penalty = repetition + penalties.iter().sum::<usize>();
+        let is_write = survey.is_write(point);
         // Other cases may assert what the first one does not, so they get the likeliest faults too.
         let count = if repetition == 0 { actions.len() } else { 3 };
         for (rank, (action, is_possible)) in actions.into_iter().enumerate().take(count) {
@@ -96,8 +100,19 @@ fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
             };
             let penalty = penalty + if ends_test && is_fragile { 8 } else { 0 };
             let loses_retries = action == Action::LoseRequest && loses_retries(survey, point);
-            let trial = Trial { loses_retries, ..Trial::new(action, Some(point), survey.duration) };
-            ranked.push((RANKS[rank] + penalty, trial));
+            let pass = if is_write && writes.insert(point.to_string()) {
+                Pass::First
+            } else if is_write || is_sync || point.causes_sync && !is_second {
+                Pass::Writes
+            } else {
+                Pass::Rest
+            };
+            let needs_reconnection = point.context.is_only_handshake && may_lose && !is_own;
+            let trial = Trial::new(action, Some(point), survey.duration);
+            ranked.push((
+                (pass, RANKS[rank] + penalty),
+                Trial { loses_retries, pass, needs_reconnection, ..trial },
+            ));
         }
     }
     ranked.compact_sort_by_key(|(rank, _)| *rank);

@@ -1,0 +1,117 @@
+//! Makes the test and its clocks stand still: for an experiment, or while a server restarts.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use glomers_node::Time;
+use glomers_world::World;
+use glomers_world::internal::thaw;
+
+use super::contact::CLOCK_ERROR;
+use crate::plan::Plan;
+use crate::plan::cluster_file::TEST;
+use crate::plan::service::TestRule;
+
+/// The test goes on only at these intervals, which a replay has too.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// After this time, the test may see that a server does not come back.
+const MAX_RESTART: Duration = Duration::from_secs(60);
+
+#[derive(Default)]
+pub(super) struct Holds {
+    /// That of an experiment.
+    planned: Option<Range<Time>>,
+    has_running_clocks: bool,
+    /// The next end of that period.
+    planned_due: Option<Time>,
+    /// Since when a server has been restarting.
+    restart: Option<Time>,
+    /// When to look again, if the test is waiting for that server.
+    poll_due: Option<Time>,
+    held_since: Option<Time>,
+    /// The end of each hold, and how far it has set the test's clocks back.
+    past: Vec<(Time, Duration)>,
+}
+
+impl Holds {
+    pub(super) fn new(plan: &Plan, origin: Time) -> Self {
+        let planned = plan.test_rules.iter().rev().find_map(|rule| match *rule {
+            TestRule::Held(at, lasts) => Some(origin + at..origin + at + lasts),
+            _ => None,
+        });
+        Self {
+            planned_due: planned.as_ref().map(|hold| hold.start),
+            planned,
+            has_running_clocks: plan.test_rules.contains(&TestRule::ClocksRun),
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn due(&self) -> Option<Time> {
+        self.planned_due.into_iter().chain(self.poll_due).min()
+    }
+
+    /// Call it after each turn.
+    pub(super) fn act(&mut self, world: &mut World) {
+        if let Some(due) = self.planned_due.take_if(|due| *due <= world.now()) {
+            self.planned_due = self.planned.as_ref().map(|hold| hold.end).filter(|end| due < *end);
+            self.apply(world);
+        }
+    }
+
+    /// Call it before each turn.
+    pub(super) fn await_restart(&mut self, is_restarting: bool, world: &mut World) {
+        let now = world.now();
+        if self.poll_due.is_none_or(|due| due <= now) {
+            self.restart = is_restarting.then(|| self.restart.unwrap_or(now));
+            let waits = self.restart.is_some_and(|since| now < since + MAX_RESTART);
+            self.poll_due = waits.then(|| now + POLL_INTERVAL);
+            self.apply(world);
+        }
+    }
+
+    fn apply(&mut self, world: &mut World) {
+        let now = world.now();
+        let is_held = self.poll_due.is_some() || self.planned.iter().any(|it| it.contains(&now));
+        if is_held == self.held_since.is_some() {
+            return;
+        }
+        let Some(host) = world.find(&TEST.into()) else { return };
+        if let Some(since) = self.held_since.take() {
+            let lost = if self.has_running_clocks { Duration::ZERO } else { now.since(since) };
+            self.past.push((now, lost));
+            thaw(world, host, lost);
+        } else {
+            self.held_since = Some(now);
+            world.pause(host);
+        }
+    }
+
+    /// The time at which the test's own clock was this much before what it is `now`.
+    pub(super) fn before(&self, now: Time, mut offset: Duration) -> Time {
+        for &(end, lost) in self.past.iter().rev() {
+            if end <= now && now + CLOCK_ERROR < end + offset {
+                offset += lost;
+            }
+        }
+        Time::ZERO + now.since(Time::ZERO).saturating_sub(offset)
+    }
+
+    /// How long the test's clocks had run at this time.
+    pub(super) fn own_time(&self, time: Time) -> Duration {
+        let time = self.resumed(time);
+        let lost = self.past.iter().filter(|(end, _)| *end <= time).map(|(_, lost)| *lost);
+        time.since(Time::ZERO).saturating_sub(lost.sum())
+    }
+
+    /// This time, or the end of the hold that contains it.
+    pub(super) fn resumed(&self, time: Time) -> Time {
+        let next = self.past.iter().find(|(end, _)| time <= *end);
+        next.filter(|(end, lost)| *end <= time + *lost).map_or(time, |(end, _)| *end)
+    }
+
+    pub(super) fn released_at(&self) -> Time {
+        let planned = self.planned.as_ref().map(|hold| hold.end);
+        planned.max(self.past.last().map(|(end, _)| *end)).unwrap_or(Time::ZERO)
+    }
+}
