@@ -16,7 +16,7 @@ use std::ops::Range;
 
 use self::design::Design;
 use self::scenario::{Acceptance, Operation, ROUND, Scenario};
-use super::project::{CommandError, Program, Project, Row, Sweep, Verdict};
+use super::project::{CommandError, POINTS, Program, Project, Row, Sweep, Verdict};
 use super::{cases, same_rows, seeds};
 
 /// A result that violates no property.
@@ -166,4 +166,19 @@ fn verdict_of(rows: &[Row]) -> Verdict {
         _ if rows.iter().any(|row| row.is_wrong) => Verdict::Invalid,
         _ => Verdict::Unknown,
     }
+}
+
+#[test]
+fn a_teardown_does_not_make_each_interrupted_case_run_alone() -> Result<(), CommandError> {
+    let Some(project) = Program::compile("shop").as_ref().map(Project::new) else { return Ok(()) };
+    let options = "Flush Transaction=orders Transaction=refunds";
+    let keys = "ready.log = 'listening'\nfaults = ['reset']";
+    let host = |role| format!("[host.{role}]\nrun = './shop {role} {options}'\n{keys}\n");
+    let test = format!("[test]\nrun = './shop suite {options} Tap'");
+    project.configure(&format!("version = 4\n{}{}{test}", host("store"), host("api")));
+    let sweep = project.sweep(None, POINTS)?;
+    assert_eq!(sweep.verdict, Verdict::Valid, "{}", sweep.report);
+    let [cleared, alone] = ["batches/cleared", "batches/alone"].map(|key| sweep.coverage(key));
+    assert!(cleared? > alone?, "{}", sweep.report);
+    Ok(())
 }

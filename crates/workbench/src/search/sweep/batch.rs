@@ -26,6 +26,7 @@ use crate::plan::cases::{CaseResult, Reason};
 use crate::run::CheckedPlan;
 use crate::search::judge::{EffectScreen, Run};
 use crate::search::trial::Trial;
+use crate::similarity::signature;
 use crate::text::count;
 use crate::verdict::effects::Untested;
 
@@ -45,6 +46,8 @@ pub(super) struct BatchSeed<'a, T> {
     groups: Vec<Group>,
     boots: Vec<Boot<T>>,
     cleared: BTreeMap<usize, Option<CaseResult>>,
+    /// See [`Status::MaybeInterrupted`].
+    maybe_interrupted: BTreeMap<usize, Vec<CaseResult>>,
     /// The runs alone that were ever requested, and those that have yet to be taken.
     requested: BTreeSet<(usize, Scope)>,
     due: BTreeSet<(usize, Scope)>,
@@ -76,6 +79,7 @@ impl<'a, T> BatchSeed<'a, T> {
             trials,
             boots: Vec::new(),
             cleared: BTreeMap::new(),
+            maybe_interrupted: BTreeMap::new(),
             requested: BTreeSet::new(),
             due: BTreeSet::new(),
             separated: BTreeSet::new(),
@@ -87,6 +91,10 @@ impl<'a, T> BatchSeed<'a, T> {
     /// Boots until some trials have to run alone. Returns false if none is left.
     pub(super) fn advance(&mut self, execute: Execute<'_, T>) -> Result<bool, ExecuteError> {
         while self.due.is_empty() {
+            if !self.maybe_interrupted.is_empty() {
+                self.test_messages();
+                continue;
+            }
             if self.groups.is_empty() {
                 self.pursue_failures();
             }
@@ -139,6 +147,9 @@ impl<'a, T> BatchSeed<'a, T> {
         for (index, &trial) in group.trials.iter().enumerate() {
             match statuses.remove(&index) {
                 Some(Status::Cleared(outcome)) => drop(self.cleared.insert(trial, outcome)),
+                Some(Status::MaybeInterrupted(failures)) => {
+                    self.maybe_interrupted.insert(trial, failures);
+                }
                 Some(Status::Suspect(scope)) => {
                     has_suspect = true;
                     self.request(trial, scope);
@@ -154,6 +165,20 @@ impl<'a, T> BatchSeed<'a, T> {
         }
         self.enqueue(rest, group.is_per_case);
         self.separate(entangled);
+    }
+
+    /// Clears the trials whose messages are known to be honest, and runs one alone for each other.
+    fn test_messages(&mut self) {
+        let mut messages = BTreeSet::new();
+        for (trial, failures) in take(&mut self.maybe_interrupted) {
+            if let Some(outcome) = self.explained.excuse(&failures) {
+                self.cleared.insert(trial, Some(outcome));
+            } else if messages.insert(signature(&failures[0].message)) {
+                self.request(trial, Scope::Case);
+            } else {
+                self.maybe_interrupted.insert(trial, failures);
+            }
+        }
     }
 
     /// A failure that has not recurred may need an earlier case, or the fault of one. Each call

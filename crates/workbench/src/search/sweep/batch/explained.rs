@@ -7,7 +7,7 @@ use crate::run::test_host::CaseFailure;
 use crate::search::judge::{Run, validity_without_cases};
 use crate::search::sweep::SeedResult;
 use crate::search::sweep::problems::{self, Problem};
-use crate::similarity::pattern;
+use crate::similarity::{pattern, signature};
 use crate::verdict::Conclusion;
 
 /// The failures of the judged runs of one batch.
@@ -22,6 +22,27 @@ impl Explained {
         let failed = result.cases.iter().filter(|case| case.reason != Reason::Passed);
         self.cases.extend(failed.cloned());
         self.problems.extend_from_slice(&result.problems);
+    }
+
+    /// Adds the failures of a case if their messages are proven to report a failed request, and
+    /// have had no other ruling. The judge does the same within one run. Returns the case's result.
+    pub(super) fn excuse(&mut self, failures: &[CaseResult]) -> Option<CaseResult> {
+        let is_honest = |failure: &CaseResult| {
+            let message = signature(&failure.message);
+            let mut same =
+                self.cases.iter().filter(|it| signature(&it.message) == message).peekable();
+            same.peek().is_some() && same.all(|known| known.reason == Reason::FailedRequest)
+        };
+        if !failures.iter().all(is_honest) {
+            return None;
+        }
+        let excused = |it: &CaseResult| CaseResult {
+            reason: Reason::FailedRequest,
+            assertion: None,
+            ..it.clone()
+        };
+        self.cases.extend(failures.iter().map(excused));
+        failures.first().map(excused)
     }
 
     /// Whether a failure counts, and no judged run has had it. Leftovers vary with the faults that

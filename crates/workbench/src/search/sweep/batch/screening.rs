@@ -7,6 +7,7 @@ use glomers_check::Validity;
 
 use crate::plan::batch::Batch;
 use crate::plan::cases::{CaseResult, Reason};
+use crate::plan::cluster_file::TEST;
 use crate::plan::service::TestRule;
 use crate::run::CheckedPlan;
 use crate::run::account::Account;
@@ -30,6 +31,9 @@ pub(super) struct Screening {
 pub(super) enum Status {
     /// Its case has passed or was interrupted, and the service has recovered by itself.
     Cleared(Option<CaseResult>),
+    /// The same, if these failures of its case only report a failed request. The case got further
+    /// answers, but they may be those of its teardown.
+    MaybeInterrupted(Vec<CaseResult>),
     Suspect(Scope),
     /// It is one of several faults before the failure of a case that had none.
     Entangled,
@@ -58,10 +62,18 @@ pub(super) fn screen(
     for (index, attempt) in account.batch.attempts.iter().enumerate() {
         let next = account.batch.attempts.get(index + 1).map_or(Duration::MAX, |next| next.start);
         let has_effect = by_effect.contains(&attempt.fault).then_some(Status::Suspect(Scope::Case));
+        let is_clear = attempt.is_hit && !has_lasting_failure && !boot.is_hidden(attempt, next);
+        let own = attempt.case(batch, &account.test).into_iter().flat_map(counted);
+        let failures = Vec::from_iter(own.map(|failure| failure.result.clone()));
         if let Some(status) = boot.suspicion(attempt, next).or(has_effect) {
             statuses.insert(attempt.fault, status);
-        } else if attempt.is_hit && !has_lasting_failure && !boot.is_hidden(attempt, next) {
-            statuses.entry(attempt.fault).or_insert(Status::Cleared(boot.outcome(attempt)));
+        } else if is_clear {
+            statuses.entry(attempt.fault).or_insert(match failures.is_empty() {
+                true => Status::Cleared(boot.outcome(attempt)),
+                false => Status::MaybeInterrupted(failures),
+            });
+        } else if !failures.is_empty() {
+            statuses.insert(attempt.fault, Status::Suspect(Scope::Case));
         }
     }
     Screening { statuses, has_lasting_failure }
@@ -101,10 +113,27 @@ impl Boot<'_> {
         };
         let has_ended_run = cases.is_empty() && next == Duration::MAX;
         let is_suspect = has_ended_run
-            || failed.any(|case| self.is_aimed_at(attempt, case))
+            || failed.any(|case| {
+                self.is_aimed_at(attempt, case)
+                    && !(Some(case) == own && self.may_have_given_up(case))
+            })
             || own.is_some_and(|case| !case.failures.iter().all(has_own_excuse))
             || attempt.is_hit && self.has_aftermath(attempt, next);
         is_suspect.then_some(Status::Suspect(Scope::Case))
+    }
+
+    /// Whether the failures of a case may report a failed request that it has not sent again. After
+    /// a retry, the same message might be about a wrong answer.
+    fn may_have_given_up(&self, case: &CaseRun) -> bool {
+        let exchanges = self.account.exchanges.iter();
+        let Some(failed_at) = case.traffic.failed_at() else { return false };
+        let own = exchanges
+            .filter(|it| case.period.contains(&it.request.at) && it.request.src.as_str() == TEST);
+        let (earlier, later): (Vec<_>, Vec<_>) = own.partition(|it| it.request.at < failed_at);
+        earlier
+            .last()
+            .is_some_and(|failed| later.iter().all(|it| it.request.name != failed.request.name))
+            && counted(case).all(CaseFailure::may_be_honest)
     }
 
     /// Whether this case has met a fault that was aimed at it.
