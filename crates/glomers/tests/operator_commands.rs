@@ -87,7 +87,9 @@ fn a_kill_in_a_compaction_is_found_replayed_and_shrunk() {
 fn a_sweep_of_a_test_plans_faults_in_commands() {
     let Some(sandbox) = project() else { return };
     describe(&sandbox, "compacts-in-place", COMPACT, TEST);
-    sweep(&sandbox, "--seeds 0..60").expect_code(1).expect_said(&["a value is missing"]);
+    sweep(&sandbox, "--strategy commands --seeds 0..60")
+        .expect_code(1)
+        .expect_said(&["a value is missing"]);
     describe(&sandbox, "", COMPACT, TEST);
     sweep(&sandbox, "--seeds 0..12").expect_code(0).expect_said(&["succeeded: compact"]);
 }

@@ -111,10 +111,9 @@ fn a_crashing_host_backs_off_during_an_outage() {
     let worker = "[host.worker]\nneeds = ['store']\nrestart = true\nfaults = false\n\
         run = 'bash -ec \"echo starting; while sleep 0.5; do : >/dev/tcp/store/7000; done\"'";
     let Some(sandbox) = shop("", worker) else { return };
-    let has_outage = (4..9).any(|seed| {
-        sandbox.glomers(format!("sweep --cluster shop.toml --strategy outages --seed {seed}"));
-        sandbox.read("faults.txt").contains("70s kill store")
-    });
+    // The outage under load follows the batch of kills of each role, and that of the pauses.
+    sandbox.glomers("sweep --cluster shop.toml --strategy outages --seed 3");
+    let has_outage = sandbox.read("faults.txt").contains("70s kill store");
     let starts = sandbox.read("node-logs/worker.log").matches("starting").count();
     assert!(has_outage && (5..20).contains(&starts), "{has_outage}, {starts} starts");
 }

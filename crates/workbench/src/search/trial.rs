@@ -9,7 +9,7 @@ use glomers_protocol::NodeId;
 use crate::plan::batch::{BatchFault, Target};
 use crate::plan::cases::CaseVerdict;
 use crate::plan::cluster_file::TEST;
-use crate::plan::service::{Context, Point, PointKind, Survey, TestRule};
+use crate::plan::service::{Point, PointKind, Survey, TestRule};
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, Load, OperatorCommand, Plan, PlannedHost, PlannedOperation};
 use crate::run::account::{Account, Omission};

@@ -126,7 +126,7 @@ mod tests {
             sequence.requests.extend(case.bytes().map(|letter| usize::from(letter - b'a')));
         }
         let (mut cursor, mut disturbance) = (Cursor::new(&sequence), Disturbance::None);
-        let follow = |letter| {
+        let follow = |letter: char| {
             if letter == '!' {
                 disturbance = Disturbance::FailedRequest { is_retried };
                 return letter.to_string();

@@ -105,7 +105,7 @@ impl Runner<'_> {
         let syncs = receiver.map_or(0, |index| self.cluster.sync_count(&self.world, index));
         match aim.observe(entry, syncs) {
             Some(Order::Start(fault)) if self.nemesis.active_count() < MAX_ACTIVE_FAULTS => {
-                self.start_fault(fault, Some(entry))
+                self.start_fault(fault, Some(entry));
             }
             Some(Order::Withdraw) => self.nemesis.script.withdraw(),
             _ => {}

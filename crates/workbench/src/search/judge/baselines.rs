@@ -20,7 +20,7 @@ use crate::search::points::is_commit;
 use crate::search::trial::calm;
 
 const SEED: u64 = u32::MAX as u64;
-/// This many snapshots test the command `state`.
+/// Up to twice this many snapshots test the command `state`.
 const SAMPLES: usize = 8;
 
 /// Executes each baseline when it is first needed. No result depends on which seed that is.
@@ -108,15 +108,15 @@ impl Baselines {
     ) -> Result<bool, ExecuteError> {
         self.shows_changes.get_or_try(store.clone(), || {
             let (baseline, mut names) = (self.of_suite(runs)?, BTreeSet::new());
-            let commits = baseline.account.exchanges.iter().filter(
-                |Exchange { request, synced_at, .. }| {
-                    request.dest == *store && synced_at.is_some() && names.insert(&request.name)
-                },
-            );
-            let mut times = Vec::from_iter(commits.map(|commit| commit.request.at));
-            times.push(baseline.idle_from);
-            let times = times.iter().step_by(times.len().div_ceil(SAMPLES));
-            let rules = times.map(|at| TestRule::ReadsState(*at, store.clone()));
+            let exchanges = baseline.account.exchanges.iter();
+            let commits =
+                exchanges.filter(|it| it.request.dest == *store && it.synced_at.is_some());
+            let all = Vec::from_iter(commits.map(|commit| &commit.request));
+            // Heartbeats may outnumber the other commits, or one script may make all of them.
+            let firsts = Vec::from_iter(all.iter().copied().filter(|it| names.insert(&it.name)));
+            let samples = [&firsts, &all].map(|it| it.iter().step_by(1 + it.len() / SAMPLES));
+            let times = samples.into_iter().flatten().map(|it| it.at).chain([baseline.idle_from]);
+            let rules = times.map(|at| TestRule::ReadsState(at, store.clone()));
             let account = runs.execute(self.plan_with(rules))?;
             Ok(account.snapshots.windows(2).any(|pair| pair[0].records != pair[1].records))
         })

@@ -13,6 +13,7 @@ use crate::run::nemeses::REACTION_TIME;
 use crate::run::test_host::CaseRun;
 use crate::search::judge::baselines::FixedParts;
 use crate::search::judge::runs::{Abort, Runs};
+use crate::search::points::is_commit;
 
 /// A missing write is the one that the fault has hit, or one that depends on that request's reply.
 /// Later differences may come from the delay.
@@ -30,6 +31,7 @@ pub(super) fn anomaly(
     let expected = context.calls(&reference.account);
     let expected = commits(context, &expected, Some(&reference.account));
     if let Some(commits) = actual.repetition(context, &expected)
+        && !has_idle_retry(&calls, commits)
         && let Some(anomaly) = repeated(context, &calls, commits, runs)?
     {
         return Ok(Some(anomaly));
@@ -145,6 +147,14 @@ fn recurrences<'a>(
         let first = (start..last).rfind(|&first| commits[first].name == commits[last].name)?;
         (first < fault).then(|| &commits[first..=last])
     })
+}
+
+/// Whether the first of these commits was sent again before the last one, and wrote nothing then.
+/// The last one is then no retry. All ends of transactions are equal, so they prove nothing.
+fn has_idle_retry(calls: &Calls<'_>, commits: &[&Call<'_>]) -> bool {
+    let (first, last) = (commits[0], commits[commits.len() - 1]);
+    let mut between = calls.of_test().filter(|it| first.index < it.index && it.index < last.index);
+    !is_commit(&first.name) && between.any(|call| call.is_copy_of(first) && call.is_served())
 }
 
 /// The anomaly, if the last of these commits changes the data while the first one is in effect.

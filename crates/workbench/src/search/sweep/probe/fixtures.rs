@@ -101,8 +101,10 @@ fn direct_writes(entries: &[Entry]) -> Vec<&Entry> {
     writes.filter_map(statement).collect()
 }
 
+/// A temporary table belongs to one session.
 fn is_wipe(request: &str) -> bool {
-    name::commands(request).any(|it| WIPES.iter().any(|wipe| it.eq_ignore_ascii_case(wipe)))
+    !name::begins_with(&request.to_ascii_uppercase(), "DROP TEMPORARY")
+        && name::commands(request).any(|it| WIPES.iter().any(|wipe| it.eq_ignore_ascii_case(wipe)))
 }
 
 fn is_request(entry: &Entry) -> bool {
@@ -111,4 +113,15 @@ fn is_request(entry: &Entry) -> bool {
 
 fn is_test(host: &NodeId) -> bool {
     host.as_str() == TEST
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_removal_of_shared_data_is_a_wipe() {
+        assert!(is_wipe("DROP TABLE users") && is_wipe("flushdb"));
+        assert!(!is_wipe("drop temporary table") && !is_wipe("DELETE FROM users"));
+    }
 }
