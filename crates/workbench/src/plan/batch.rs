@@ -3,6 +3,8 @@
 //! An interrupted case shifts the count of every later request, and most runners report their cases
 //! only at the end. So a fault is aimed by its position in the test's usual sequence of requests.
 
+use std::time::Duration;
+
 use glomers_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -11,6 +13,9 @@ use serde::{Deserialize, Serialize};
 pub struct Batch {
     pub(crate) sequence: Sequence,
     pub(crate) faults: Vec<BatchFault>,
+    /// The time for recovery between two executions. A control run that waits longer at its end
+    /// must keep it, or it would differ from the batch before that wait.
+    pub(crate) pause: Duration,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -308,7 +308,7 @@ impl<'a> Runner<'a> {
             end_long_tail(&mut self.world);
         }
         self.observer.event(&Event::Recovering { pause: self.plan.recovery });
-        self.await_recovery(&mut generator)?;
+        self.idle_for(self.plan.recovery, &mut generator)?;
         // A replay has not used the stream of the other operations.
         if self.plan.has(Behavior::FINAL_RANDOM_STREAM) {
             self.clients.random = Random::derive(self.plan.seed, "final operations");
@@ -319,8 +319,8 @@ impl<'a> Runner<'a> {
         self.drain(&mut generator, true)
     }
 
-    fn await_recovery(&mut self, generator: &mut dyn Generator) -> Result<(), Stop> {
-        let end = self.elapsed() + self.plan.recovery;
+    fn idle_for(&mut self, pause: Duration, generator: &mut dyn Generator) -> Result<(), Stop> {
+        let end = self.elapsed() + pause;
         while self.elapsed() < end {
             self.process_completions(generator)?;
             self.turn(self.in_world(end))?;

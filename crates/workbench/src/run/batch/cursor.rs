@@ -147,7 +147,8 @@ mod tests {
             ("an unexpected retry", "ab|ac", "a!abac", false, "0!1011"),
             ("a reconnection", "hab|ac", "ha!habac", true, "00!00011"),
             ("a teardown", "abcz|adz", "ab!zadz", false, "00!0111"),
-            ("fewer and more polls", "apppp|bp|c", "apbpppc", false, "0011112"),
+            ("fewer polls", "apppp|bp|c", "apbpc", false, "00112"),
+            ("more polls", "ap|bp|c", "apppbpc", false, "0000112"),
             ("a case without a connection", "ab|cd|ef", "a!ef", false, "0!22"),
         ] {
             assert_eq!(sections(usual, actual, is_retried), expected, "{what}");

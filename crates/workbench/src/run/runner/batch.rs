@@ -41,7 +41,7 @@ impl Runner<'_> {
                 if self.plan.test_options().runs_once {
                     break;
                 }
-                self.await_recovery(generator)?;
+                self.idle_for(batch.pause, generator)?;
             }
             let earlier = self.batch.record.attempts.len();
             let executed = self.execute_with(batch, &faults, generator);
@@ -85,7 +85,7 @@ impl Runner<'_> {
             let mut until = self.nemesis.due();
             if self.clients.busy_count() == 0 && until.is_none() {
                 // A server may reach the point of a fault only after the execution.
-                let end = *deadline.get_or_insert(now + self.plan.recovery);
+                let end = *deadline.get_or_insert(now + batch.pause);
                 if end <= now || self.nemesis.is_finished() && !aim.is_waiting() {
                     return Ok(());
                 }

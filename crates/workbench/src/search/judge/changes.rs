@@ -107,7 +107,7 @@ impl FailedRun<'_> {
             .filter(|_| period.start < entry.at + MIN_WAIT)
     }
 
-    /// Whether that request has caused a commit, and so has a later copy of it.
+    /// Whether that request has caused a commit, and so has a copy of it before the failure.
     pub(super) fn is_repeated(&self) -> bool {
         let (Some(first), all) = (self.in_flight(), &self.account.exchanges) else { return false };
         let commits = |index: usize| {
@@ -121,9 +121,9 @@ impl FailedRun<'_> {
         let is_next =
             |&index: &usize| all[index].request.src == all[first].request.src && commits(index);
         commits(first)
-            && (first + 1..all.len())
-                .find(is_next)
-                .is_some_and(|next| all[next].digest == all[first].digest)
+            && (first + 1..all.len()).find(is_next).is_some_and(|next| {
+                all[next].digest == all[first].digest && all[next].request.at < self.failure.at
+            })
     }
 
     /// The same faults, but that request is held, and then lost.

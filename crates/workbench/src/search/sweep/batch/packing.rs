@@ -104,6 +104,7 @@ pub(super) fn plan(setup: &Setup, trials: &[&Trial], is_per_case: bool, seed: u6
     plan.test_rules.retain(|rule| is_of_class(rule) || setup.base.test_rules.contains(rule));
     plan.test_rules.extend(is_per_case.then_some(TestRule::FaultPerCase));
     plan.test_rules.insert(TestRule::Batch(Batch {
+        pause: plan.recovery,
         sequence: setup.survey().map(|survey| survey.sequence.clone()).unwrap_or_default(),
         faults: trials.iter().map(|trial| trial.in_batch(&setup.base)).collect(),
     }));

@@ -189,7 +189,11 @@ fn suite(cases: usize) -> Campaign {
             earlier_syncs: 0,
         });
     }
-    survey.points.push(Point { kind: PointKind::Sync, ..survey.points[1].clone() });
+    survey.points.push(Point {
+        kind: PointKind::Sync,
+        is_answered: false,
+        ..survey.points[1].clone()
+    });
     let subject = Subject { survey: Some(survey), ..durable(&plan, true) };
     Campaign::new(plan, no_options(), subject).unwrap()
 }
