@@ -48,7 +48,7 @@ def tick(registers: Registers) -> None:
     """Drives the library. Unlike its own thread, which dies or continues, this one makes an exception a crash."""
     try:
         while True:
-            registers.doTick(registers.conf.autoTickPeriod)
+            registers.doTick(registers._getConf().autoTickPeriod)
     except Exception:
         traceback.print_exc()
         os._exit(1)
@@ -67,7 +67,8 @@ def main() -> None:
     init = json.loads(sys.stdin.readline())
     start = "restarted" if os.path.exists("journal") else "started"
     registers = Registers(init["body"]["node_id"], init["body"]["node_ids"])
-    print(f"{start} in term {registers.raftCurrentTerm}", file=sys.stderr)
+    # Older releases have `_getTerm` and `_getConf`, but not the public properties.
+    print(f"{start} in term {registers._getTerm()}", file=sys.stderr)
     threading.Thread(target=tick, args=[registers], daemon=True).start()
     reply(init, {"type": "init_ok"})
     for line in sys.stdin:
