@@ -41,11 +41,15 @@ def program_digest(glomers: Path) -> str:
 
 @functools.cache
 def has_operator_commands(glomers: Path) -> bool:
-    """Whether this build accepts the key `operator`. The file has no client or test, so it never runs."""
+    """Whether this build accepts `operator`. The probe has no client or test, so it never runs."""
     with tempfile.TemporaryDirectory() as folder:
-        Path(folder, "probe.toml").write_text('version = 2\n[host.a]\nrun = "true"\noperator.b = "true"\n')
+        Path(folder, "probe.toml").write_text(
+            'version = 2\n[host.a]\nrun = "true"\noperator.b = "true"\n'
+        )
         command = [str(glomers), "test", "--no-config", "--cluster", "probe.toml"]
-        errors = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False).stderr
+        errors = subprocess.run(
+            command, cwd=folder, capture_output=True, text=True, check=False
+        ).stderr
     return "`operator`" not in errors
 
 
@@ -57,10 +61,16 @@ def cpu_of_tree(pid: int) -> float:
     """The CPU seconds of a process and its descendants, including those that have ended."""
     try:
         ticks = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:15]
-        children = [child for file in Path(f"/proc/{pid}/task").glob("*/children") for child in file.read_text().split()]
+        children = [
+            child
+            for file in Path(f"/proc/{pid}/task").glob("*/children")
+            for child in file.read_text().split()
+        ]
     except OSError:
         return 0.0
-    return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK") + sum(cpu_of_tree(int(child)) for child in children)
+    return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK") + sum(
+        cpu_of_tree(int(child)) for child in children
+    )
 
 
 def verdict(run: Path) -> str:
@@ -104,14 +114,21 @@ class Workspace:
         return execution
 
     def execute(self, arguments: list[str], budget: float = math.inf) -> Execution:
-        """Runs Glomers. At the budget or after Ctrl-C, it is interrupted once, and reports what it has so far."""
+        """Runs Glomers. At the budget or after Ctrl-C, one SIGINT makes it report and exit."""
         # `python3` must be the interpreter that the packages were installed for.
         environment = {**os.environ, "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"}
-        with (self.folder / "log").open("a", buffering=1) as log, tempfile.TemporaryFile("w+") as output:
+        with (self.folder / "log").open("a", buffering=1) as log, tempfile.TemporaryFile(
+            "w+"
+        ) as output:
             print("$ glomers", *arguments, file=log)
             process = subprocess.Popen(
-                [str(self.glomers), *arguments], cwd=self.folder, env=environment,
-                stdin=subprocess.DEVNULL, stdout=output, stderr=log, process_group=0,
+                [str(self.glomers), *arguments],
+                cwd=self.folder,
+                env=environment,
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=log,
+                process_group=0,
             )
             is_canceled = False
             try:
