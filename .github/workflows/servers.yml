@@ -1,4 +1,4 @@
-# Tests Glomers with ten real servers, which takes too long for every change.
+# Tests Glomers with ten real servers, and sweeps the examples, which takes too long for every change.
 name: servers
 on:
   schedule:
@@ -21,3 +21,26 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: cargo build --release --locked --package glomers --bin glomers
       - run: PATH=$(tests/servers/install /opt/servers) tests/servers/run target/release/glomers
+
+  examples:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        example: [etcd, jetstream, postgresql, redis]
+    container:
+      # Debian 13 has a NATS with `sync_interval`.
+      image: rust:1-trixie
+      options: --cap-add=SYS_PTRACE
+    steps:
+      - uses: actions/checkout@v5
+      - run: cargo install --locked --path crates/glomers
+      - name: Install the servers and their drivers
+        run: |
+          apt-get update -qq
+          apt-get install -y -qq etcd-server nats-server postgresql python3-venv redis-server
+          python3 -m venv /opt/drivers
+          /opt/drivers/bin/pip install --quiet nats-py psycopg2-binary redis
+          printf '%s\n' /opt/drivers/bin /usr/lib/postgresql/*/bin >>"$GITHUB_PATH"
+      - run: glomers new /opt/project --cluster ${{ matrix.example }} && cd /opt/project && glomers sweep

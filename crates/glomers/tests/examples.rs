@@ -136,7 +136,7 @@ fn the_runners_of_the_guide_run_one_case_for_a_fault() {
 #[ignore = "needs etcd and Python"]
 fn etcd_has_stale_reads_only_if_they_are_serializable() {
     let Some(etcd) = Example::new("etcd", "etcd", "http.client") else { return };
-    etcd.assert_valid("--time-limit 8 --check-determinism");
+    etcd.assert_valid("--time-limit 8 --profile safe --check-determinism");
     etcd.assert_finds("not-linearizable", "--time-limit 8 --profile unsafe");
 }
 
@@ -144,7 +144,7 @@ fn etcd_has_stale_reads_only_if_they_are_serializable() {
 #[ignore = "needs Redis and Python"]
 fn a_redis_failover_loses_writes_unless_the_client_waits_for_all_replicas() {
     let Some(redis) = Example::new("redis", "redis-server", "redis") else { return };
-    redis.assert_valid("--check-determinism");
+    redis.assert_valid("--profile safe --check-determinism");
     redis.assert_finds("lost", "--profile unsafe");
 }
 
@@ -152,7 +152,7 @@ fn a_redis_failover_loses_writes_unless_the_client_waits_for_all_replicas() {
 #[ignore = "needs NATS and Python"]
 fn a_power_failure_loses_jetstream_messages_unless_each_is_synced() {
     let Some(jetstream) = Example::new("jetstream", "nats-server", "nats") else { return };
-    jetstream.assert_valid("--check-determinism");
+    jetstream.assert_valid("--profile safe --check-determinism");
     jetstream.assert_finds("lost", "--profile unsafe");
 }
 
@@ -160,7 +160,7 @@ fn a_power_failure_loses_jetstream_messages_unless_each_is_synced() {
 #[ignore = "needs PostgreSQL and Python"]
 fn postgresql_has_write_skew_at_repeatable_read_but_not_at_serializable() {
     let Some(postgresql) = Example::new("postgresql", "postgres", "psycopg2") else { return };
-    postgresql.assert_valid("--check-determinism");
+    postgresql.assert_valid("--profile safe --check-determinism");
     postgresql.assert_finds("G2-item", "--profile unsafe");
 }
 

@@ -43,10 +43,7 @@ const SHORTER: [(&str, &str); 15] = [
         "unsynced-lost --seeds 0..1000",
         "unsynced-lost --seeds 0..1 --node-count 3 --time-limit 4 --rate 10 --recovery-time 2",
     ),
-    (
-        "etcd.toml --node-count 3",
-        "etcd.toml --node-count 3 --seeds 0..1 --time-limit 4 --rate 10 --recovery-time 3",
-    ),
+    ("sweep --budget 5m", "sweep --seeds 0..1 --time-limit 4 --rate 10 --recovery-time 3"),
     ("--time-limit 2 --rate 10", "--virtual --time-limit 2 --recovery-time 3 --seed 1 --rate 10"),
     (
         "--node-count 5 --time-limit 20 --nemesis",

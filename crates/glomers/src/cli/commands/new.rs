@@ -159,10 +159,11 @@ impl NewArguments {
             "Created a test of {name}. Its servers are in {name}.toml, its client is in client.py, \
              and its options are in glomers.toml.\n\n{requirements}"
         );
-        let test = format!("{} test", shell::own_name_anywhere());
+        let glomers = shell::own_name_anywhere();
         format!(
-            "{}\n\nTo test a safe and an unsafe configuration:\n{}  {test}\n  {test} --profile \
-             unsafe\n",
+            "{}\n\nTo test a safe and an unsafe configuration, and to search for other bugs:\n{}  \
+             {glomers} test --profile safe\n  {glomers} test --profile unsafe\n  {glomers} sweep \
+             --budget 10m\n",
             textwrap::fill(&text, 80),
             self.enter()
         )
