@@ -13,6 +13,7 @@ mod command_line;
 mod conformance;
 mod crash_tests;
 mod credentials;
+mod episodes;
 mod examples;
 mod exports;
 mod faults;

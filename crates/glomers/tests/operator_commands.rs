@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use crate::support::{Ended, Sandbox, compile, has_virtual_time};
 
-const COMPACT: &str = "operator.compact = './journal_server compact'";
+pub(crate) const COMPACT: &str = "operator.compact = './journal_server compact'";
 pub(crate) const CLIENT: &str = "[client]\nrun = './set_server client {node}'";
 /// A test that retries its add, and a check that the set has as many values as were acknowledged.
 const TEST: &str = "[test]\nrun = 'sh {here}/set.sh add'\ncheck = 'sh {here}/set.sh check'";

@@ -235,6 +235,9 @@ pub struct Load {
     /// Whether `lin-kv` writes some keys only once, and ends by reading every key at every node.
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) rereads: bool,
+    /// Whether it reads them again late in the period without faults, instead of ending early.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) has_full_calm: bool,
 }
 
 #[doc(hidden)]

@@ -12,10 +12,11 @@ pub use crate::lockstep::Surroundings;
 pub use crate::machine::temporary_files;
 pub use crate::node_files::{LOSS_PREFIX, SanitizerReport};
 pub use crate::preparation::shim::behind_shim;
+pub use crate::program::memory_fault::is_memory_fault;
 pub use crate::records::Payload;
 pub use crate::secrets::Secrets;
 pub use crate::world::hardware::{
-    discarded_files, file_changes, recovered_files, surroundings, thaw,
+    discarded_files, fail_change, file_changes, recovered_files, surroundings, thaw,
 };
 pub use crate::world::machines::{connection, hold_connection, reset_connection};
 pub use crate::world::stalls::take_census;

@@ -11,6 +11,7 @@ mod input;
 mod line_queue;
 mod lines;
 mod logged_error;
+pub(crate) mod memory_fault;
 mod printed;
 mod spec;
 mod stepped;

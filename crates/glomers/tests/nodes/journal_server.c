@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 static char set[1 << 16], line[64];
@@ -45,7 +46,8 @@ static void compact(void) {
     journal = open("journal.new", O_WRONLY | O_CREAT | O_TRUNC | O_APPEND, 0644);
     append(journal, set);
     int directory = open(".", O_RDONLY);
-    if (rename("journal.new", "journal") != 0 || fsync(directory) != 0) exit(1);
+    if (rename("journal.new", "journal") != 0 && !has("ignores-rename-errors")) exit(1);
+    if (fsync(directory) != 0) exit(1);
     close(directory);
 }
 
@@ -129,6 +131,24 @@ static int read_line(int peer) {
     return 1;
 }
 
+static void stop(int number) {
+    if (has("forgets-at-stop") && *set) *strrchr(set, ',') = 0;
+    compact();
+    if (has("crashes-at-stop")) raise(SIGSEGV);
+    fputs("stopped\n", stderr);
+    _exit(number);
+}
+
+// Waits for a connection, and compacts after three minutes without one.
+static int await_peer(int listener) {
+    if (has("compacts-when-idle")) {
+        time_t since = time(NULL);
+        while (poll(&(struct pollfd){listener, POLLIN, 0}, 1, has("ticks") ? 2 : 1000) == 0)
+            if (time(NULL) - since > 180) compact(), since = time(NULL);
+    }
+    return accept(listener, NULL, NULL);
+}
+
 int main(int count, char **arguments) {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(7000)};
     int own = socket(AF_INET, SOCK_STREAM, 0), number;
@@ -139,8 +159,9 @@ int main(int count, char **arguments) {
         return dprintf(own, "compact\n") < 0 || !read_line(own);
     }
     recover();
+    if (has("-at-stop")) signal(SIGTERM, stop);
     if (bind(own, (struct sockaddr *)&address, sizeof address) != 0 || listen(own, 64) != 0) return 1;
-    for (int peer; (peer = accept(own, NULL, NULL)) >= 0; close(peer)) {
+    for (int peer; (peer = await_peer(own)) >= 0; close(peer)) {
         if (!read_line(peer)) continue;
         if (sscanf(line, "add %d", &number) == 1 && !add(number)) continue;
         if (strcmp(line, "compact") == 0) compact();

@@ -63,7 +63,7 @@ fn a_catch_up_that_is_acknowledged_too_early_is_found() {
 fn a_failure_shrinks_to_one_episode() {
     let right = "self.log[index:] = entries";
     let wrong = format!("{right} if len(entries) < 8 else __import__('os')._exit(3)");
-    let Some(sandbox) = find(right, &wrong, "4 episodes") else { return };
+    let Some(sandbox) = find(right, &wrong, "6 episodes") else { return };
     sandbox.glomers("shrink --max-runs 10 -j 1").expect_code(1);
     assert_eq!(sandbox.read("shrunk.txt").matches(r#""strike":"#).count(), 1);
 }

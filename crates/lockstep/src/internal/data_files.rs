@@ -39,3 +39,10 @@ pub trait Recovering {
     /// How often it has created or changed a file.
     fn file_changes(&self) -> u64;
 }
+
+/// A program whose disk can fail.
+pub trait FailingDisk {
+    /// Sets whether its next creation, rename, removal or resize of a file fails with `EIO`. That
+    /// counts as a failed write.
+    fn fail_change(&mut self, fails: bool);
+}

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use super::Process;
-use crate::internal::data_files::{DiscardedFile, RecoveredFile, Recovering};
+use crate::internal::data_files::{DiscardedFile, FailingDisk, RecoveredFile, Recovering};
 
 impl Recovering for Process {
     fn recovered_files(&self) -> Vec<RecoveredFile> {
@@ -27,6 +27,16 @@ impl Recovering for Process {
         #[cfg(not(supervisor))]
         0
     }
+}
+
+impl FailingDisk for Process {
+    #[cfg(supervisor)]
+    fn fail_change(&mut self, fails: bool) {
+        self.tree.storage.data_files.fails_change = fails;
+    }
+
+    #[cfg(not(supervisor))]
+    fn fail_change(&mut self, _fails: bool) {}
 }
 
 #[cfg(supervisor)]

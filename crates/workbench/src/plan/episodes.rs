@@ -1,10 +1,12 @@
-//! Attacks on a recovering cluster, as a sweep plans them.
+//! Faults at the events of a cluster's hosts, as a sweep plans them.
 //!
 //! They name no node. The run casts the nodes, because only it knows which one leads.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
 
+use glomers_world::internal::stalls::CENSUS_CALLS;
 use serde::{Deserialize, Serialize};
 
 /// The attacks that the adversary executes one after another, in place of a tactic.
@@ -15,19 +17,23 @@ pub struct Episodes {
     pub(crate) timeout: Duration,
 }
 
-/// A recovery, and a second fault at one of its points.
+/// A phase, and a fault at one of its points.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Episode {
     /// The role of its hosts.
     pub(crate) role: String,
-    pub(crate) recovery: Recovery,
-    /// `None` for the end of the recovery.
+    /// Whether they don't replace each other, so that it involves only one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_alone: bool,
+    #[serde(rename = "recovery")]
+    pub(crate) phase: Phase,
+    /// `None` for the end of the phase.
     pub(crate) point: Option<Point>,
     /// `None` if the episode only observes.
     pub(crate) strike: Option<Strike>,
     /// Whether a thread stalls before the strike, while the others go on.
     pub(crate) has_stall: bool,
-    /// Whether as many other hosts are away during the recovery as a majority can spare.
+    /// Whether as many other hosts are away during the phase as a majority can spare.
     pub(crate) has_bare_majority: bool,
     /// How many further writes an absent host misses.
     pub(crate) backlog: u32,
@@ -36,12 +42,12 @@ pub(crate) struct Episode {
 /// What a cluster does while it is attacked.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Recovery {
-    /// Nothing special. This shows which events are routine.
+pub(crate) enum Phase {
+    /// The hosts serve requests.
     Routine,
     /// A follower returns from a partition.
     Rejoin,
-    /// A follower returns from a kill.
+    /// A follower or a single host returns from a kill.
     Restart,
     /// Another host replaces the leader.
     Failover,
@@ -49,9 +55,13 @@ pub(crate) enum Recovery {
     Command(String),
     /// A follower returns after the leader has run this command.
     RejoinAfter(String),
+    /// A host shuts down after SIGTERM.
+    Stop,
+    /// No client sends a request for some minutes.
+    Idle,
 }
 
-/// An event of the recovering host.
+/// An event of the attacked host.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Point {
@@ -63,16 +73,36 @@ pub(crate) enum Point {
     Message(String),
     /// It sends a peer a request with this name, over TCP or UDP.
     Request(String),
+    /// Such a message or request is on its way to the host.
+    Incoming(String),
 }
 
-/// The second fault.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+/// The kinds of points.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum EventKind {
+    Request,
+    Change,
+    Send,
+    /// Also the end of a phase, which a host without a log has too.
+    Log,
+}
+
+/// The fault at the point.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Strike {
     Kill,
     KillWithLeader,
+    /// The call fails, and the host is restarted soon afterward.
+    Fail,
     LosePeer,
+    /// The data in flight is lost.
     Reset,
+    /// It is late.
+    Delay,
+    Pause,
+    /// The held messages of a former leader arrive.
+    OldMessages,
 }
 
 /// What became of an episode that has begun.
@@ -84,14 +114,93 @@ pub(crate) struct Outcome {
     pub(crate) is_reached: Option<bool>,
     /// If it only observes: the events and their times, with whole lines of the log.
     pub(crate) events: Vec<(Duration, Point)>,
-    /// Whether its recovery was observed to the end, and no limit has cut `events` short.
-    pub(crate) has_all_events: bool,
+}
+
+impl Outcome {
+    const MAX_EVENTS: usize = 5_000;
+
+    pub(crate) fn add_events(&mut self, at: Duration, events: impl Iterator<Item = Point>) {
+        let room = Self::MAX_EVENTS - self.events.len();
+        self.events.extend(events.take(room).map(|event| (at, event)));
+    }
+
+    /// Whether its phase was observed to the end, and no limit has cut the events short.
+    pub(crate) fn has_all_events(&self) -> bool {
+        let calls = self.events.iter().filter_map(|(_, event)| match event {
+            Point::Call(name, _) => Some(name),
+            _ => None,
+        });
+        self.is_reached.is_some()
+            && self.events.len() < Self::MAX_EVENTS
+            && BTreeSet::from_iter(calls).len() < CENSUS_CALLS
+    }
+}
+
+impl Phase {
+    /// The phases of a role with these commands. Those come last, since they may change members.
+    pub(crate) fn all(commands: &[String]) -> impl Iterator<Item = Self> {
+        let of_command = |it: &String| [Self::Command(it.clone()), Self::RejoinAfter(it.clone())];
+        let others =
+            [Self::Routine, Self::Rejoin, Self::Restart, Self::Failover, Self::Stop, Self::Idle];
+        others.into_iter().chain(commands.iter().flat_map(of_command))
+    }
+
+    pub(crate) fn needs_peers(&self) -> bool {
+        matches!(self, Self::Rejoin | Self::Failover | Self::RejoinAfter(_))
+    }
+
+    /// Whether it follows a fault.
+    pub(crate) fn is_recovery(&self) -> bool {
+        self.needs_peers() || *self == Self::Restart
+    }
+}
+
+impl Point {
+    /// Whether it is this event, which has a whole line if it is of the log.
+    pub(crate) fn matches(&self, event: &Self) -> bool {
+        match (self, event) {
+            (Self::Log(text), Self::Log(line)) => line.contains(text),
+            _ => self == event,
+        }
+    }
+
+    /// Whether it is a system call with this word in its name, as `pwrite64` has `write`.
+    pub(crate) fn calls(&self, word: &str) -> bool {
+        let Self::Call(call, _) = self else { return false };
+        call.split_once('(').is_some_and(|(name, _)| name.contains(word))
+    }
+}
+
+impl EventKind {
+    pub(crate) fn of(point: Option<&Point>) -> Self {
+        match point {
+            Some(Point::Incoming(_)) => Self::Request,
+            Some(Point::Call(call, _)) if !call.ends_with("(socket)") => Self::Change,
+            Some(Point::Call(..) | Point::Message(_) | Point::Request(_)) => Self::Send,
+            Some(Point::Log(_)) | None => Self::Log,
+        }
+    }
+}
+
+impl Strike {
+    pub(crate) const ALL: [Self; 8] = [
+        Self::KillWithLeader,
+        Self::LosePeer,
+        Self::Kill,
+        Self::Fail,
+        Self::Reset,
+        Self::Delay,
+        Self::Pause,
+        Self::OldMessages,
+    ];
 }
 
 impl Episodes {
     /// An episode takes no more than this many timeouts, unless the cluster barely works.
     const TIMEOUTS: u32 = 8;
     const MIN_TIMEOUT: Duration = Duration::from_secs(10);
+    /// Servers commonly take a snapshot or a checkpoint at least every five minutes.
+    pub(crate) const IDLE: Duration = Duration::from_secs(310);
 
     /// `recovery` is the plan's recovery time.
     pub(crate) fn new(list: Vec<Episode>, recovery: Duration) -> Self {
@@ -102,18 +211,26 @@ impl Episodes {
         self.list.is_empty()
     }
 
+    /// Whether there are some, and none involves a second host.
+    pub(crate) fn need_one_node(&self) -> bool {
+        !self.is_empty() && self.list.iter().all(|episode| episode.is_alone)
+    }
+
     /// A time limit that has room for all of them.
     pub(crate) fn time_limit(&self) -> Duration {
-        self.timeout.saturating_mul(Self::TIMEOUTS * self.list.len() as u32)
+        let idle = self.list.iter().filter(|episode| episode.phase == Phase::Idle).count();
+        let busy = self.timeout.saturating_mul(Self::TIMEOUTS * self.list.len() as u32);
+        busy.saturating_add(Self::IDLE * idle as u32)
     }
 }
 
 impl Episode {
-    /// The recovery without a second fault.
-    pub(crate) fn observing(role: &str, recovery: Recovery) -> Self {
+    /// The phase without a strike.
+    pub(crate) fn observing(role: &str, phase: Phase) -> Self {
         Self {
             role: role.to_owned(),
-            recovery,
+            is_alone: false,
+            phase,
             point: None,
             strike: None,
             has_stall: false,
@@ -122,11 +239,19 @@ impl Episode {
         }
     }
 
-    /// Without the parts that did not happen. A strike that misses its point follows the recovery.
+    pub(crate) fn event(&self) -> EventKind {
+        EventKind::of(self.point.as_ref())
+    }
+
+    /// Without the parts that did not happen. A strike that misses its point follows the phase.
     pub(crate) fn as_executed(&self, outcome: &Outcome) -> Self {
         match outcome.is_reached {
             Some(true) => self.clone(),
-            Some(false) => Self { point: None, has_stall: false, ..self.clone() },
+            Some(false) => {
+                let strike =
+                    self.strike.map(|it| if it == Strike::Fail { Strike::Kill } else { it });
+                Self { point: None, strike, has_stall: false, ..self.clone() }
+            }
             None => Self { strike: None, ..self.clone() },
         }
     }
@@ -136,13 +261,15 @@ impl Episode {
 impl fmt::Display for Episode {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let host = if self.role.is_empty() { "node" } else { "host" };
-        match &self.recovery {
-            Recovery::Routine => write!(formatter, "a {host} serves requests"),
-            Recovery::Rejoin => write!(formatter, "a {host} returns from a partition"),
-            Recovery::Restart => write!(formatter, "a {host} restarts"),
-            Recovery::Failover => write!(formatter, "a {host} has lost its leader"),
-            Recovery::Command(name) => write!(formatter, "a {host} runs `{name}`"),
-            Recovery::RejoinAfter(name) => write!(formatter, "a {host} returns after `{name}`"),
+        match &self.phase {
+            Phase::Routine => write!(formatter, "a {host} serves requests"),
+            Phase::Rejoin => write!(formatter, "a {host} returns from a partition"),
+            Phase::Restart => write!(formatter, "a {host} restarts"),
+            Phase::Failover => write!(formatter, "a {host} has lost its leader"),
+            Phase::Command(name) => write!(formatter, "a {host} runs `{name}`"),
+            Phase::RejoinAfter(name) => write!(formatter, "a {host} returns after `{name}`"),
+            Phase::Stop => write!(formatter, "a {host} shuts down"),
+            Phase::Idle => write!(formatter, "a {host} is idle"),
         }?;
         if self.backlog > 0 {
             write!(formatter, " with a backlog of {} writes", self.backlog)?;
@@ -153,23 +280,48 @@ impl fmt::Display for Episode {
         let strike = match self.strike {
             None => return Ok(()),
             Some(Strike::Kill) => "is killed",
-            Some(Strike::KillWithLeader) if self.recovery == Recovery::Failover => {
+            Some(Strike::KillWithLeader) if self.phase == Phase::Failover => {
                 "is killed with its peer"
             }
             Some(Strike::KillWithLeader) => "is killed with the leader",
             Some(Strike::LosePeer) => "loses a peer",
-            Some(Strike::Reset) => "loses its connections",
+            Some(Strike::Fail) => "gets a disk error",
+            Some(Strike::Reset) => "loses its traffic",
+            Some(Strike::Delay) => "has its traffic delayed",
+            Some(Strike::Pause) => "is paused",
+            Some(Strike::OldMessages) => "receives a former leader's messages",
         };
         let stall = if self.has_stall { " during a stall" } else { "" };
         write!(formatter, ", and {strike}{stall} ")?;
+        let at = if self.strike == Some(Strike::Fail) { "in" } else { "before" };
         match &self.point {
             None => formatter.write_str("afterward"),
-            Some(Point::Call(call, 0)) => write!(formatter, "before {call}"),
-            Some(Point::Call(call, skip)) => write!(formatter, "before {call} number {}", skip + 1),
+            Some(Point::Call(call, 0)) => write!(formatter, "{at} {call}"),
+            Some(Point::Call(call, skip)) => write!(formatter, "{at} {call} number {}", skip + 1),
             Some(Point::Log(text)) => write!(formatter, "after it logs \"{text}\""),
+            Some(Point::Incoming(name)) => write!(formatter, "before it receives `{name}`"),
             Some(Point::Message(name) | Point::Request(name)) => {
                 write!(formatter, "after it sends `{name}`")
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_limit_of_a_collection_is_noticed() {
+        let call = |file| Point::Call(format!("write({file})"), 0);
+        let has_all = |events: &[Point]| {
+            let mut outcome = Outcome { is_reached: Some(true), ..Outcome::default() };
+            outcome.add_events(Duration::ZERO, events.iter().cloned());
+            outcome.has_all_events()
+        };
+        let different = Vec::from_iter((0..CENSUS_CALLS).map(call));
+        for events in [different, vec![call(0); Outcome::MAX_EVENTS]] {
+            assert!(!has_all(&events) && has_all(&events[1..]));
         }
     }
 }

@@ -7,7 +7,7 @@
 use super::Plan;
 
 /// The revision of new plans.
-pub(super) const LATEST: u32 = 6;
+pub(super) const LATEST: u32 = 7;
 
 /// A behavior that plans have from a certain revision on.
 #[derive(Debug, Clone, Copy)]
@@ -93,6 +93,11 @@ impl Behavior {
     pub(crate) const SHORT_LIVED_KAFKA_KEYS: Self = Self::since(6);
     /// The launcher reports the cases of a test program, which is judged case by case.
     pub(crate) const TEST_CASES: Self = Self::since(6);
+    /// The launcher of servers with a client always listens for a clean stop, so that a replay
+    /// without one is the same run.
+    pub(crate) const STOPPABLE_SERVERS: Self = Self::since(7);
+    /// The disk of a node can fail before the node has answered `init`.
+    pub(crate) const DISK_ERRORS_AT_START: Self = Self::since(7);
 
     const fn since(revision: u32) -> Self {
         assert!(revision <= LATEST, "new plans must have every behavior");

@@ -37,6 +37,9 @@ pub struct Account {
     /// The most switches between the threads of one host, from the first operation on.
     pub(crate) thread_switches: u64,
     pub(crate) restarts: Vec<Restart>,
+    /// The exits that a disk error or SIGTERM has excused, each as a sentence with its last line.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) excused_exits: Vec<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) commands: Vec<CommandTally>,
     /// Whether the run has a test program that never reached a server.

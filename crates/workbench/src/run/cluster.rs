@@ -113,6 +113,7 @@ pub(crate) struct Cluster {
     hosts: Vec<Host>,
     /// The exits after which a server was restarted.
     pub(crate) restarts: Vec<Restart>,
+    pub(crate) excused_exits: Vec<String>,
     pub(crate) logs: Logs,
     /// The operator commands that were started.
     executions: Vec<Execution>,
@@ -142,6 +143,7 @@ impl Cluster {
             revision: plan.revision,
             hosts: hosts.collect(),
             restarts: Vec::new(),
+            excused_exits: Vec::new(),
             logs: Vec::new(),
             executions: Vec::new(),
             next_client: 0,
@@ -294,6 +296,12 @@ impl Cluster {
             // The client of real servers outlives their restarts.
             let is_current = server.starts == start || server.kind != Kind::Node;
             if let Some(host) = server.process.filter(|_| is_current) {
+                // A node may refuse to start after an error of its disk, as it may exit.
+                if server.disk_state.has_failed_call && !matches!(preparation, Preparation::Ready) {
+                    world.kill(host);
+                    self.restart(world, index);
+                    continue;
+                }
                 world.end_reservation(host);
                 if server.state == State::Starting && matches!(preparation, Preparation::Ready) {
                     server.state = State::Up;

@@ -5,6 +5,8 @@
 //! affect the others. The `adversary` reacts to the traffic instead, or follows the `episodes` of a
 //! sweep. A [`script`] lists faults with their times. In each case a fault is a value, which
 //! `fault` injects and heals. The faults of any run can be written as a script that replays them.
+//!
+//! An aimed fault waits for its moment with the `watcher`, and an attack proceeds in `stages`.
 
 pub(crate) mod adversary;
 mod ambush;
@@ -35,9 +37,11 @@ mod rules;
 mod schedule;
 pub mod script;
 mod slow;
+mod stages;
 mod stall;
 mod syncs;
 mod targets;
+mod watcher;
 
 use std::time::Duration;
 
@@ -285,7 +289,7 @@ impl Nemesis {
         of_schedules
             .chain(self.script.due())
             .chain(self.adversary.as_ref().map(Adversary::due))
-            .chain(self.episode_runner.as_ref().map(|runner| runner.due))
+            .chain(self.episode_runner.as_ref().map(EpisodeRunner::due))
             .chain(self.operator.as_ref().map(|operator| operator.due))
             .chain(self.overdue_command().map(|(_, at)| at))
             .chain(self.heal_at)
@@ -448,7 +452,7 @@ impl Nemesis {
         }
         let (id, step) = match order? {
             Order::Begin(mut fault) => {
-                let targets = context.cluster.targets(fault.name());
+                let targets = context.cluster.targets(fault.permission());
                 for spared in context.nodes().iter().filter(|node| !targets.contains(node)) {
                     fault.leave_out(spared);
                 }

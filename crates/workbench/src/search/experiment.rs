@@ -44,11 +44,12 @@ pub fn run_experiment_with(
         return;
     }
     let mut calm = without_faults(plan);
-    // The time limit of episodes is far beyond their end.
+    // The time limit of episodes is far beyond their end, and some have idle minutes.
     if !plan.episodes.is_empty() {
         let account = &conclusion.facts.account;
-        (calm.time_limit, calm.liveness) =
-            (account.ended.saturating_sub(account.ready), Duration::ZERO);
+        let busy = Duration::try_from_secs_f64(conclusion.counts.invoked as f64 / plan.rate_hz);
+        let length = account.ended.saturating_sub(account.ready).min(busy.unwrap_or(Duration::MAX));
+        (calm.time_limit, calm.liveness) = (length, Duration::ZERO);
     }
     let delivered = deliver(trail, plan, executor);
     trail.details.experiment = delivered.or_else(|| {

@@ -14,7 +14,7 @@
 //! - `doubts`: the seeds that are unknown, or valid only with an excuse;
 //! - `report`: the failures in groups, and the verdict; `effects`: what each strategy did;
 //! - `coverage` and `grid`: the planned runs that were tried;
-//! - `episodes`: the order of the attacks on recoveries, and which were tried;
+//! - `table`: the events by faults, from which a workload gets its episodes;
 //! - `released`: sweeps of a plan without a probe.
 
 pub(crate) mod acceptance;
@@ -25,7 +25,6 @@ pub(crate) mod cases;
 pub(crate) mod coverage;
 pub(crate) mod doubts;
 pub(crate) mod effects;
-pub(crate) mod episodes;
 mod goals;
 pub(crate) mod grid;
 pub(crate) mod limits;
@@ -40,6 +39,7 @@ mod seed;
 mod setup;
 pub(crate) mod strategies;
 mod swarm;
+mod table;
 mod turn;
 
 use std::collections::btree_map::Entry;
@@ -52,13 +52,13 @@ use serde::{Deserialize, Serialize};
 use self::behavior::Features;
 pub use self::behavior::{Behavior, Coverage};
 use self::coverage::ServiceResult;
-use self::episodes::EpisodeCoverage;
 pub use self::goals::Goals;
 pub use self::limits::Swarm;
 use self::problems::Problem;
 pub use self::released::{sweep, vary, with_default_faults};
 pub use self::report::{Group, Report};
 pub use self::seed::Seed;
+use self::table::coverage::EpisodeCoverage;
 use super::judge::{Judged, Replacement, is_inconclusive};
 use crate::plan::cases::CaseResult;
 use crate::run::account::CommandTally;
@@ -131,9 +131,12 @@ pub struct SeedResult {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<ServiceResult>,
-    /// Which faults it tried during recoveries.
+    /// Which episodes it tried.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub episodes: Option<EpisodeCoverage>,
+    /// The exits of nodes that a disk error or SIGTERM has excused, with their last lines.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub excused_exits: Vec<String>,
     /// The messages of the test program's failures that a fault explains.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -241,6 +244,7 @@ impl SeedResult {
         Self {
             service: None,
             episodes: None,
+            excused_exits: account.excused_exits.clone(),
             problems: problems::of(conclusion, &cases),
             cases,
             recovered_slowly: false,

@@ -16,6 +16,7 @@ use super::warnings::{Warning, WarningKind};
 use crate::diagnosis::trail;
 use crate::run::Ending;
 use crate::text::{count, listed};
+use crate::workloads::test_program::grouped_messages;
 
 /// `:nodes` of the results.
 pub(super) fn judge(facts: &RunFacts<'_>, ending: &Ending, traffic: &Traffic) -> Verdict {
@@ -63,6 +64,14 @@ pub(super) fn of_notes<'a>(notes: impl Iterator<Item = &'a Note>) -> Vec<Warning
         }
     }
     groups.iter().map(|(first, others)| shared_warning(first.to_string(), others)).collect()
+}
+
+/// One warning for each kind of exit that a disk error or SIGTERM has excused.
+pub(super) fn of_excused_exits(exits: &[String]) -> impl Iterator<Item = Warning> {
+    grouped_messages(exits.iter().map(String::as_str)).into_iter().map(|(exit, times)| {
+        let sentence = format!("Node {exit}\nThat is allowed, and the node was restarted.");
+        Warning::new(WarningKind::NodeNote, times, sentence)
+    })
 }
 
 /// A warning about one node, which also applies to `others`.

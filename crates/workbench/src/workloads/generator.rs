@@ -200,7 +200,8 @@ impl<G: Generator> Generator for Stagger<G> {
         if let Some(at) = self.unpaced_at.or((context.now < self.due).then_some(self.due)) {
             return Next::Later(at);
         }
-        let next = self.inner.next(context);
+        let is_silent = context.free.wanted() == Some(Wanted::Nothing);
+        let next = if is_silent { Next::WhenFree } else { self.inner.next(context) };
         match next {
             Next::Operation(_) => {
                 let from = if self.was_blocked { context.now } else { self.due };

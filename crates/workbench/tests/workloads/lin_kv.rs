@@ -29,15 +29,19 @@ enum Behavior {
     Forgets,
     /// Replies that no key exists.
     KnowsNothing,
-    /// After 10 s, n1 knows only the keys that its own clients have changed.
-    LosesReplicas,
+    /// After this time, n1 knows only the keys that its own clients have changed.
+    LosesReplicas {
+        after_s: u64,
+    },
 }
 
 impl Proxy {
     async fn read(&self, request: Read) -> Result<ReadOk, RpcError> {
-        let is_lost = self.behavior == Behavior::LosesReplicas
+        let now_s = self.node.now().since(Time::ZERO).as_secs();
+        let is_due =
+            matches!(self.behavior, Behavior::LosesReplicas { after_s } if now_s >= after_s);
+        let is_lost = is_due
             && self.node.id().as_str() == "n1"
-            && self.node.now().since(Time::ZERO) > Duration::from_secs(10)
             && !self.changed.borrow().contains(&request.key.to_string());
         if self.behavior == Behavior::KnowsNothing || is_lost {
             return Err(RpcError::new(ErrorCode::KEY_DOES_NOT_EXIST, "there is no such key"));
@@ -113,12 +117,25 @@ fn every_seed_of_a_sweep_notices_that_a_node_has_lost_keys_that_are_no_longer_in
         .node_count(3)
         .time_limit(Duration::from_secs(10))
         .nemesis(&[ADVERSARY], Duration::from_secs(1));
-    for (behavior, expected) in
-        [(Behavior::Correct, Verdict::Valid), (Behavior::LosesReplicas, Verdict::Invalid)]
-    {
+    for (behavior, expected) in [
+        (Behavior::Correct, Verdict::Valid),
+        (Behavior::LosesReplicas { after_s: 10 }, Verdict::Invalid),
+    ] {
         for result in simulation.swarm(0..4, move |node| proxy(node, "lin-kv", behavior)).results()
         {
             assert_eq!(result.validity, expected, "{}: {}", result.variation, result.sentence);
         }
+    }
+}
+
+#[test]
+fn any_four_seeds_of_a_sweep_notice_a_loss_five_seconds_after_the_last_fault() {
+    let simulation = Simulation::new("lin-kv")
+        .node_count(3)
+        .time_limit(Duration::from_secs(10))
+        .nemesis(&[ADVERSARY], Duration::from_secs(1));
+    let start = |node| proxy(node, "lin-kv", Behavior::LosesReplicas { after_s: 15 });
+    for seeds in [0..4, 7..11] {
+        assert_eq!(simulation.swarm(seeds, start).verdict(), Verdict::Invalid);
     }
 }

@@ -208,7 +208,7 @@ fn is_message_log(line: &str) -> bool {
 }
 
 /// Under virtual time, each line starts with the time in brackets.
-fn without_virtual_time(line: &str) -> &str {
+pub(super) fn without_virtual_time(line: &str) -> &str {
     match line.strip_prefix('[').and_then(|rest| rest.split_once("] ")) {
         Some((time, rest)) if time.parse::<f64>().is_ok() => rest,
         _ => line,

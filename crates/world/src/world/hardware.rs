@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use glomers_lockstep::internal::data_files::{DiscardedFile, RecoveredFile, Recovering};
+use glomers_lockstep::internal::data_files::{
+    DiscardedFile, FailingDisk, RecoveredFile, Recovering,
+};
 use glomers_lockstep::{Process, Program, SyncMode};
 
 use crate::host::{Engine, Host};
@@ -41,6 +43,13 @@ pub fn thaw(world: &mut World, host: HostIndex, duration: Duration) {
         stepped.skip_time(duration);
     }
     world.resume(host);
+}
+
+/// Sets whether the next creation, rename, removal or resize of a file fails on a host.
+pub fn fail_change(world: &mut World, host: HostIndex, fails: bool) {
+    if let Some(process) = world.hosts[host.slot()].lockstep_mut() {
+        process.fail_change(fails);
+    }
 }
 
 impl World {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
-use glomers_lockstep::internal::stalls::{Stall, Stalling};
+use glomers_lockstep::internal::stalls::{Census, Stall, Stalling};
 use glomers_node::sans_io::Report;
 use glomers_node::{CrashLoss, NodeId, Time};
 
@@ -60,6 +60,8 @@ pub(crate) struct Programs {
     pub(crate) stalling: Stalling,
     /// The stalls that have begun, until the caller takes them.
     pub(crate) stalls: VecDeque<(HostIndex, Stall)>,
+    /// The same for the calls of a census.
+    pub(crate) census: Vec<(String, u32)>,
     /// How many writes a fault has failed. A program may exit in the step of such a write.
     pub(crate) failed_writes: BTreeMap<HostIndex, u64>,
     /// When nonzero, ends the steps of programs early.
@@ -294,6 +296,7 @@ impl World {
             self.programs
                 .stalls
                 .extend(process.take_stalls().into_iter().map(|stall| (host, stall)));
+            self.programs.census.append(&mut process.take_census());
             if let count @ 1.. = process.failed_writes() {
                 self.programs.failed_writes.insert(host, count);
             }

@@ -1,15 +1,13 @@
 //! Stalls of single threads in the nodes and servers that run in lock step.
 
-use glomers_lockstep::internal::stalls::{
-    Census, Restriction, Search, Site, Stall, StallId, Stalling,
-};
+use glomers_lockstep::internal::stalls::{Restriction, Search, Site, Stall, StallId, Stalling};
 
 use super::World;
 use crate::ids::HostIndex;
 
-/// The new calls of a host's [`Search::Census`].
-pub fn take_census(world: &mut World, host: HostIndex) -> Vec<(String, u32)> {
-    world.hosts[host.slot()].lockstep_mut().map(Census::take_census).unwrap_or_default()
+/// The new calls of a [`Search::Census`], also those of a host that has exited since.
+pub fn take_census(world: &mut World) -> Vec<(String, u32)> {
+    std::mem::take(&mut world.programs.census)
 }
 
 #[doc(hidden)]

@@ -12,7 +12,7 @@ use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::{Result, procfs, sys};
 use crate::linux::loader::filter::Condition;
 use crate::linux::models::disk::{Edit, WHOLE_FILE};
-use crate::linux::state::data_files::{fails_write, observe_write};
+use crate::linux::state::data_files::{check_change, fails_write, observe_write};
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::tree::Tree;
 use crate::outcome::Notice;
@@ -67,6 +67,7 @@ pub(super) fn copy(tree: &mut Tree, request: &Request, status: &FileStat) -> Out
     if status.st_mode & libc::S_IFMT != libc::S_IFREG {
         return Ok(Action::Execute);
     }
+    check_change_of(tree, request, target(request))?;
     modify(tree, status, 0);
     let (source, offset, limit) = match request.argument(3) {
         limit if request.is(Sysno::sendfile) => (1, None, limit),
@@ -134,7 +135,15 @@ pub(super) fn fallocate(tree: &mut Tree, request: &mut Request) -> Outcome {
 
 /// The call may need this many bytes of the real disk.
 fn resize(tree: &mut Tree, request: &Request, edit: Edit, bytes: u64) -> Result<()> {
+    check_change_of(tree, request, request.int(0))?;
     modify(tree, &procfs::file_status(request.tid(), request.int(0))?, bytes);
     announce(tree, &descriptor_path(request, request.int(0)), edit);
+    Ok(())
+}
+
+fn check_change_of(tree: &mut Tree, request: &Request, descriptor: i32) -> Result<()> {
+    if tree.storage.data_files.fails_change {
+        check_change(tree, &procfs::file_path(request.tid(), descriptor)?)?;
+    }
     Ok(())
 }

@@ -23,7 +23,7 @@ use crate::linux::models::machine::paths::{
 use crate::linux::models::machine::statistics;
 use crate::linux::models::rng::{Rng, Stream};
 use crate::linux::net::host_files;
-use crate::linux::state::data_files::expect_read;
+use crate::linux::state::data_files::{check_change, expect_read};
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::spinning::count_query;
 use crate::linux::state::syncs::track;
@@ -100,6 +100,9 @@ pub(super) fn open(
     {
         flags = flags & !libc::O_TRUNC | libc::O_APPEND;
         request.replace_argument(index + 1, flags as u64);
+    }
+    if let Some(found) = found.as_ref().filter(|_| flags & (libc::O_CREAT | libc::O_TRUNC) != 0) {
+        check_change(tree, &found.real)?;
     }
     tree.storage.has_synchronous_files |= flags & libc::O_DSYNC != 0;
     if flags & (libc::O_CREAT | libc::O_TRUNC) != 0 && tree.storage.is_tracked() {

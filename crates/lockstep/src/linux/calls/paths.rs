@@ -14,6 +14,7 @@ use crate::linux::models::disk::{Edit, WHOLE_FILE};
 use crate::linux::models::handle::{FileKey, key_of};
 use crate::linux::models::machine::inodes::{Volume, nanoseconds};
 use crate::linux::models::machine::paths::{Intent, PROCESSES, Resolved, as_path, below};
+use crate::linux::state::data_files::check_change;
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::spinning::count_query;
 use crate::linux::state::syncs::track;
@@ -99,6 +100,9 @@ pub(super) fn change(
         has_directory |= matches!(intent, Intent::Move | Intent::Remove)
             && found.as_ref().is_some_and(|it| it.is_directory);
         bytes.push(real_path(request, argument, found.as_ref())?);
+    }
+    if matches!(part, Part::Name | Part::Length) {
+        check_change(tree, &bytes[0])?;
     }
     if has_directory {
         tree.private_machine().paths.forget_directories();

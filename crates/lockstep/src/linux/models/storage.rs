@@ -63,6 +63,9 @@ pub(crate) struct DataFiles {
     pub(crate) read_attempts: BTreeSet<PathBuf>,
     /// The position of the write that will fail, from 1. 0 if none will.
     pub(crate) failing_write: u32,
+    /// Whether the next change other than a write will fail.
+    pub(crate) fails_change: bool,
+    /// How many writes and other changes have failed.
     pub(crate) failed_writes: u64,
 }
 

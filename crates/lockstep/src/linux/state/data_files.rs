@@ -1,4 +1,4 @@
-//! The files in which a program keeps its data: which it reads or discards, and writes that fail.
+//! The files in which a program keeps its data: which it reads or discards, and changes that fail.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -6,6 +6,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use nix::errno::Errno;
 use nix::libc;
 use nix::sys::stat::{FileStat, stat};
 
@@ -88,6 +89,20 @@ pub(crate) fn fails_write(tree: &mut Tree, request: &Request, status: &FileStat)
     *failing_write -= 1;
     *failed_writes += u64::from(*failing_write == 0);
     *failing_write == 0
+}
+
+/// Fails a call that creates, renames, removes, resizes or copies into one of the program's files,
+/// if a fault waits for such a call.
+pub(crate) fn check_change(tree: &mut Tree, real: &[u8]) -> Result<(), Errno> {
+    let DataFiles { fails_change, failed_writes, .. } = &mut tree.storage.data_files;
+    let Some(machine) = tree.machine.as_ref().filter(|_| *fails_change) else { return Ok(()) };
+    let parent = as_path(real).parent().and_then(|parent| stat(parent).ok());
+    let parent = parent.and_then(|status| machine.inodes.get(key(&status)));
+    if parent.is_none_or(|it| it.volume == Volume::SharedMemory) || machine.is_append_only(real) {
+        return Ok(());
+    }
+    (*fails_change, *failed_writes) = (false, *failed_writes + 1);
+    Err(Errno::EIO)
 }
 
 /// Whether it is a regular file of the program's own, in any of its folders.

@@ -4,7 +4,9 @@
 use std::time::Duration;
 
 use glomers_node::Time;
-use glomers_world::{ExitReport, NoteKind, SpawnError, World};
+use glomers_protocol::NodeId;
+use glomers_world::internal::is_memory_fault;
+use glomers_world::{ExitReport, ExitStatus, NoteKind, SpawnError, World};
 
 use super::Cluster;
 use super::host::{Host, State};
@@ -16,6 +18,7 @@ use crate::run::servers::exit::Exit;
 /// A server that fails this many starts in a row, with no fault to explain it, stays down.
 const MAX_FAILED_STARTS: u32 = 5;
 const SIGABRT: i32 = 6;
+const SIGTERM: i32 = 15;
 
 impl Cluster {
     /// Updates the state of a host that has exited. Returns the exit if the host stays down.
@@ -38,13 +41,17 @@ impl Cluster {
         if host.process == Some(exit.host) {
             host.state = State::Down;
         }
-        if host.terminated == Some(exit.host) {
-            self.restart(world, index);
-            return None;
-        }
-        // Exiting is a correct response to a failed sync or write, and so is an abort.
-        if host.disk_state.has_failed_call && exit.status.signal().is_none_or(|it| it == SIGABRT) {
-            world.add_note(exit.host, NoteKind::ExitAfterFailedSync);
+        let is_requested = host.terminated == Some(exit.host);
+        // Exiting is a correct response to an error of the disk, and so is an abort.
+        let is_response =
+            host.disk_state.has_failed_call && exit.status.signal().is_none_or(|it| it == SIGABRT);
+        if (is_requested || is_response) && !is_memory_fault(&exit) {
+            if !is_requested {
+                world.add_note(exit.host, NoteKind::ExitAfterFailedSync);
+                self.excused_exits.push(describe(&exit, "an injected failure of its disk"));
+            } else if !is_clean_stop(exit.status) {
+                self.excused_exits.push(describe(&exit, "SIGTERM"));
+            }
             self.restart(world, index);
             return None;
         }
@@ -75,6 +82,12 @@ impl Cluster {
         self.servers().start_task(world, host, TERMINATE);
         self.hosts[node].terminated = Some(host);
         true
+    }
+
+    /// Whether a host has not exited since its SIGTERM.
+    pub(crate) fn is_terminating(&self, world: &World, name: &NodeId) -> bool {
+        let process = self.index_of(name).and_then(|index| self.hosts[index].terminated);
+        process.is_some_and(|process| world.is_alive(process))
     }
 
     /// Kills and restarts a host that has not exited after SIGTERM. Returns whether it had to.
@@ -119,4 +132,19 @@ impl Cluster {
 
 fn restart_time(host: &Host) -> Option<Time> {
     if let State::RestartAt(due) = host.state { Some(due) } else { None }
+}
+
+/// Shells and the JVM report a signal as a status.
+fn is_clean_stop(status: ExitStatus) -> bool {
+    status.success() || status.signal() == Some(SIGTERM) || status.code() == Some(128 + SIGTERM)
+}
+
+fn describe(exit: &ExitReport, cause: &str) -> String {
+    let Exit { report, .. } = Exit::of(exit);
+    let line = report.fatal_line().or_else(|| report.stderr_tail.last().cloned());
+    format!(
+        "{} exited after {cause}: {}",
+        exit.node,
+        line.unwrap_or_else(|| format!("it {}", exit.status))
+    )
 }

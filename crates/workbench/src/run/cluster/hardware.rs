@@ -1,5 +1,6 @@
 //! The faults of the nodes' clocks, threads and disks.
 
+use glomers_world::internal::fail_change;
 use glomers_world::{SyncMode, World};
 
 use super::host::{DiskFault, DiskState};
@@ -79,8 +80,10 @@ impl Cluster {
         if self.unaffected_calls(node, fault).is_none() {
             self.hosts[node].disk_state.faults.push((fault, unaffected));
             self.update_disk(world, node);
-            if let (DiskFault::Write(position), Some(host)) = (fault, self.hosts[node].process) {
-                world.fail_write(host, position);
+            match (fault, self.hosts[node].process) {
+                (DiskFault::Write(position), Some(host)) => world.fail_write(host, position),
+                (DiskFault::Change, Some(host)) => fail_change(world, host, true),
+                _ => {}
             }
         }
     }
@@ -88,7 +91,9 @@ impl Cluster {
     /// The count of the calls by which a fault's hits are noticed.
     fn call_count(&self, world: &World, node: usize, fault: DiskFault) -> u64 {
         match (fault, self.hosts[node].process) {
-            (DiskFault::Write(_), process) => process.map_or(0, |host| world.failed_writes(host)),
+            (DiskFault::Write(_) | DiskFault::Change, process) => {
+                process.map_or(0, |host| world.failed_writes(host))
+            }
             _ => self.sync_count(world, node),
         }
     }
@@ -108,8 +113,10 @@ impl Cluster {
     pub(crate) fn repair_disk(&mut self, world: &mut World, node: usize, fault: DiskFault) {
         self.hosts[node].disk_state.faults.retain(|(active, _)| *active != fault);
         self.update_disk(world, node);
-        if let (DiskFault::Write(_), Some(host)) = (fault, self.hosts[node].process) {
-            world.fail_write(host, 0);
+        match (fault, self.hosts[node].process) {
+            (DiskFault::Write(_), Some(host)) => world.fail_write(host, 0),
+            (DiskFault::Change, Some(host)) => fail_change(world, host, false),
+            _ => {}
         }
     }
 

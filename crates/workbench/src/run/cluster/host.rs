@@ -5,6 +5,7 @@ use glomers_protocol::NodeId;
 use glomers_world::HostIndex;
 
 use crate::plan::cluster_file::definition::Faults;
+use crate::plan::episodes::Point;
 use crate::plan::{Kind, PlannedHost};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,6 +44,30 @@ pub(crate) enum DiskFault {
     Failure,
     /// The write at this position fails, counted from 1.
     Write(u32),
+    /// The next creation, rename, removal or resize of a file fails.
+    Change,
+}
+
+impl DiskFault {
+    /// The fault that fails the call of a thread which is stalled at this point.
+    pub(crate) fn at(point: &Point) -> Self {
+        if point.calls("sync") {
+            Self::Failure
+        } else if point.calls("write") {
+            Self::Write(1)
+        } else {
+            Self::Change
+        }
+    }
+
+    /// Its name for `--nemesis`, and for the key `faults`.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Stall => "sync-stall",
+            Self::Failure => "sync-failure",
+            Self::Write(_) | Self::Change => "write-failure",
+        }
+    }
 }
 
 /// The faults of a node's disk. They end with the node's process.

@@ -1,13 +1,10 @@
 //! Executes the [episodes](crate::plan::episodes) of a plan, which take the adversary's place.
 //!
-//! Each step waits for counted work, so an episode fits any system's timeouts. The next one begins
-//! as soon as the cluster serves again. Like the adversary, it issues ordinary faults, at most one
-//! per nanosecond, so the run is recorded as a script.
-//!
-//! - `steps`: what an episode consists of; `watcher`: waits for its point.
+//! An episode consists of `steps`, and the next one begins as soon as the cluster serves again.
+//! Like the adversary, it issues ordinary faults, at most one per nanosecond, so the run is
+//! recorded as a script.
 
 mod steps;
-mod watcher;
 
 use std::cell::RefCell;
 use std::collections::{BTreeSet, VecDeque};
@@ -18,25 +15,26 @@ use glomers_check::Operation;
 use glomers_node::{Random, Time};
 use glomers_protocol::NodeId;
 use glomers_world::internal::stalls::Search;
+use glomers_world::internal::work;
 use glomers_world::{HAS_SUPERVISOR, World};
 
-use self::steps::{Participants, Progress, Step, WRITES};
-use self::watcher::{PointWatcher, is_within_limits};
+use self::steps::{Participants, Progress, Step};
 use super::adversary::Order;
 use super::adversary::traffic::Traffic;
-use super::ambush::{LONGEST_STALL, MARGIN};
 use super::fault::Fault;
 use super::links::BadLinks;
+use super::stages::Stages;
+use super::watcher::{LONGEST_STALL, MARGIN, Moment, Watcher};
 use super::{FaultContext, InjectionId, REACTION_TIME};
-use crate::plan::episodes::{Episode, Episodes, Outcome, Recovery, Strike};
+use crate::plan::episodes::{Episode, Episodes, Outcome, Phase, Point};
 use crate::plan::{Plan, PlannedHost};
 use crate::workloads::generator::{Aim, Wanted};
 
-/// The hosts get this many timeouts to serve again after an episode. Otherwise the faults end,
-/// since the next restart might repair what the episode has broken.
-const CALM_TIMEOUTS: u32 = 3;
-/// The fraction of the attacked commands that run on a follower.
-const ON_FOLLOWER: f64 = 1.0 / 3.0;
+/// The fraction of the episodes that attack the leader, if any host would do.
+const ON_LEADER: f64 = 2.0 / 3.0;
+/// Heartbeats make idle minutes cost as much as many seeds. After this much work, which takes
+/// about a second, all hosts are paused for the rest.
+const IDLE_WORK: u64 = 25_000;
 
 pub(super) struct EpisodeRunner {
     episodes: Episodes,
@@ -47,17 +45,19 @@ pub(super) struct EpisodeRunner {
     has_tcp: bool,
     traffic: Rc<RefCell<Traffic>>,
     random: Random,
-    watcher: PointWatcher,
+    pub(super) watcher: Watcher,
     participants: Participants,
-    steps: VecDeque<Step>,
+    steps: Stages<Step>,
+    start: StepStart,
+    /// The hosts that have served a request during the current step.
+    served: BTreeSet<NodeId>,
     /// The orders of the current step that are left.
     orders: VecDeque<Order>,
-    wait: Option<Wait>,
-    /// When it acts next, unless the cluster makes progress before.
-    pub(super) due: Time,
-    /// The hosts that are away, by the fault that has removed them.
-    away: Vec<(InjectionId, Vec<NodeId>)>,
+    not_before: Time,
+    /// The active faults, each with the hosts that it keeps away.
+    active: Vec<(InjectionId, Vec<NodeId>)>,
     command: Option<(String, NodeId)>,
+    is_silent: bool,
     endpoints: Vec<NodeId>,
     /// How many of them serve clients without faults. Followers may turn clients away.
     serving_count: usize,
@@ -66,20 +66,19 @@ pub(super) struct EpisodeRunner {
     pub(super) is_finished: bool,
 }
 
-/// A step that waits for the cluster.
-struct Wait {
-    progress: Progress,
-    since: Time,
-    /// The hosts that have served a request.
-    served: BTreeSet<NodeId>,
-    missing_writes: u32,
+/// The time and the counters at the start of a step.
+#[derive(Default)]
+struct StepStart {
+    at: Time,
+    work: u64,
+    disk_hits: u64,
 }
 
 impl EpisodeRunner {
     /// `None` if the plan has no episodes.
     pub(super) fn start(plan: &Plan, world: &mut World) -> Option<Self> {
         let endpoints = (HAS_SUPERVISOR && !plan.episodes.is_empty()).then(|| plan.endpoints())?;
-        Some(Self {
+        let mut runner = Self {
             episodes: plan.episodes.clone(),
             outcomes: Vec::new(),
             hosts: plan.hosts(),
@@ -87,19 +86,28 @@ impl EpisodeRunner {
             has_tcp: plan.has_tcp(),
             traffic: Traffic::watch(plan, world, Duration::MAX),
             random: Random::derive(plan.seed, "nemesis episodes"),
-            watcher: PointWatcher::new(&plan.nodes, world),
+            watcher: Watcher::of_points(plan, world),
             participants: Participants::default(),
-            steps: [Step::Await(Progress::Service)].into(),
+            steps: Stages::new([]),
+            start: StepStart::default(),
+            served: BTreeSet::new(),
             orders: VecDeque::new(),
-            wait: None,
-            due: Time::ZERO + plan.nemesis_delay,
-            away: Vec::new(),
+            not_before: Time::ZERO + plan.nemesis_delay,
+            active: Vec::new(),
             command: None,
+            is_silent: false,
             serving_count: endpoints.len(),
             endpoints,
             last_index: 0,
             is_finished: false,
-        })
+        };
+        runner.prepend(vec![Step::Await(Progress::Service)]);
+        Some(runner)
+    }
+
+    /// When it acts next, unless the cluster makes progress before.
+    pub(super) fn due(&self) -> Time {
+        self.steps.due().max(self.not_before)
     }
 
     /// The next order, if one is due. A fault that it begins must get the id `next_id`.
@@ -110,74 +118,68 @@ impl EpisodeRunner {
         context: &mut FaultContext<'_>,
     ) -> Option<Order> {
         self.traffic.borrow_mut().take_signals();
-        if let Some(host) = self.watcher.poll(now, context.world) {
-            self.observe_event(now, host);
+        if let Some(host) = self.watcher.poll(context.world) {
+            self.observe_point(now, &host);
         }
-        let is_over = |(name, host): &mut (String, _)| !context.cluster.is_executing(host, name);
-        if self.awaits(Progress::Command) && self.command.take_if(is_over).is_some() {
-            (self.wait, self.due) = (None, now + REACTION_TIME);
+        if let Some(outcome) = self.outcomes.last_mut() {
+            outcome.add_events(now.since(Time::ZERO), self.watcher.census.drain(..));
         }
-        while self.due <= now && !self.is_finished {
+        loop {
+            self.observe_hosts(now, context);
+            if now < self.due() || self.is_finished {
+                return None;
+            }
             if let Some(order) = self.orders.pop_front() {
-                self.due = now + REACTION_TIME;
+                self.not_before = now + REACTION_TIME;
                 return Some(order);
             }
-            if let Some(wait) = self.wait.take() {
-                self.time_out(&wait);
-            } else if let Some(step) = self.steps.pop_front() {
-                self.execute(step, now, next_id);
-            } else {
-                self.begin_episode();
+            self.time_out();
+            self.served.clear();
+            let (work, disk_hits) = (work(context.world), self.disk_hits(context));
+            self.start = StepStart { at: now, work, disk_hits };
+            match self.steps.advance(now).cloned() {
+                Some(step) => self.execute(step, next_id),
+                None => self.begin_episode(),
             }
         }
-        None
     }
 
     /// Records that a host has served an operation.
     pub(super) fn observe_success(&mut self, now: Time, host: &NodeId, operation: &Operation) {
         self.last_index = operation.index;
+        let Some(progress) = self.awaited().filter(|_| !self.is_away(host)) else { return };
+        self.served.insert(host.clone());
         let absent = self.endpoints.iter().filter(|it| self.is_away(it)).count();
-        let is_away = self.is_away(host);
-        let Some(wait) = self.wait.as_mut().filter(|_| !is_away) else { return };
-        wait.served.insert(host.clone());
-        let counts = match wait.progress {
-            Progress::Service | Progress::Calm => wait.served.len() + absent >= self.serving_count,
-            Progress::Writes(_) | Progress::Backlog(_) => true,
-            Progress::Command => false,
+        let counts = match progress {
+            Progress::Service | Progress::Calm => self.served.len() + absent >= self.serving_count,
+            Progress::Writes | Progress::Backlog(_) => true,
+            Progress::Task | Progress::Failure | Progress::Idle => false,
         };
         if counts && operation.f != "read" {
-            wait.missing_writes -= 1;
-            self.due = self.due.max(now + self.episodes.timeout);
-            if wait.missing_writes == 0 {
-                (self.wait, self.due) = (None, now + REACTION_TIME);
-            }
+            self.count_cue(now);
         }
-    }
-
-    /// The hosts that should stall before a call, and the search for it.
-    pub(super) fn awaited_stalls(&self) -> Option<(&[NodeId], Search)> {
-        self.watcher.search()
     }
 
     /// If it was waiting for this stall, how long after its start the strike is due.
     pub(super) fn observe_stall(&mut self, now: Time, host: &NodeId) -> Option<Duration> {
-        self.watcher.search()?;
-        let delay = if self.episode().has_stall { LONGEST_STALL } else { MARGIN };
-        self.reach(host, now + delay);
-        Some(delay)
+        self.watcher.observe_stall().inspect(|&delay| self.reach(host, now + delay))
     }
 
     /// The load that the current step needs.
     pub(super) fn aim(&self) -> Option<Aim> {
-        self.wait.as_ref().filter(|wait| matches!(wait.progress, Progress::Backlog(_)))?;
+        let wanted = match self.awaited() {
+            _ if self.is_silent => Wanted::Nothing,
+            Some(Progress::Backlog(_)) => Wanted::Backlog,
+            _ => return None,
+        };
         let present = self.participants.hosts.iter().find(|host| !self.is_away(host));
         let node = self.endpoints.iter().position(|it| Some(it) == present).unwrap_or(0);
-        Some(Aim { node, wanted: Some(Wanted::Backlog) })
+        Some(Aim { node, wanted: Some(wanted) })
     }
 
     /// Since when it has been waiting between two episodes.
     pub(super) fn calm_since(&self) -> Option<Time> {
-        Some(self.wait.as_ref().filter(|wait| wait.progress == Progress::Calm)?.since)
+        (self.awaited() == Some(Progress::Calm)).then_some(self.start.at)
     }
 
     fn episode(&self) -> &Episode {
@@ -188,125 +190,193 @@ impl EpisodeRunner {
         self.outcomes.last_mut().expect("an episode has begun")
     }
 
-    fn awaits(&self, progress: Progress) -> bool {
-        self.wait.as_ref().is_some_and(|wait| wait.progress == progress)
+    fn awaited(&self) -> Option<Progress> {
+        let Some(Step::Await(progress)) = self.steps.current else { return None };
+        self.steps.lacks_cues().then_some(progress)
     }
 
     fn is_away(&self, host: &NodeId) -> bool {
-        self.away.iter().any(|(_, hosts)| hosts.contains(host))
+        self.active.iter().any(|(_, hosts)| hosts.contains(host))
     }
 
     fn accepts(&self, name: &NodeId, fault: &str) -> bool {
         self.hosts.iter().any(|host| host.name == *name && host.accepts(fault))
     }
 
+    fn disk_hits(&self, context: &FaultContext<'_>) -> u64 {
+        (0..self.nodes.len()).map(|node| context.cluster.disk_hits(node)).sum()
+    }
+
+    /// Makes these steps the next ones.
+    fn prepend(&mut self, steps: Vec<Step>) {
+        for step in steps.into_iter().rev() {
+            let wait = step.wait(self.episodes.timeout);
+            self.steps.remaining.push_front((step, wait));
+        }
+    }
+
+    fn count_cue(&mut self, now: Time) {
+        self.steps.count_cue(now);
+        self.steps.extend(now + self.episodes.timeout);
+        self.not_before = now + REACTION_TIME;
+    }
+
     fn begin_episode(&mut self) {
-        let Some(episode) = self.episodes.list.get(self.outcomes.len()) else {
+        let next = self.episodes.list.get(self.outcomes.len()).filter(|_| !self.is_finished);
+        let Some(episode) = next else {
             self.is_finished = true;
             return;
         };
+        self.steps = Stages::new([]);
         self.outcomes.push(Outcome { after_index: self.last_index, ..Outcome::default() });
         let has_role = |index: usize| self.hosts[index].role == episode.role;
         let leader = self.traffic.borrow().coordinator(has_role).0;
         let followers = (0..self.nodes.len()).filter(|it| has_role(*it) && *it != leader);
         let mut followers: Vec<NodeId> = followers.map(|it| self.nodes[it].clone()).collect();
         // The cluster file of a regression test may have changed.
-        if followers.is_empty() {
+        if !has_role(leader) || followers.is_empty() && episode.phase.needs_peers() {
             return;
         }
         self.random.shuffle(&mut followers);
-        self.participants =
-            Participants::new(&episode.recovery, self.nodes[leader].clone(), followers);
-        if let (Recovery::Command(_), Some(strike)) = (&episode.recovery, episode.strike)
-            && (strike == Strike::KillWithLeader || self.random.chance(ON_FOLLOWER))
-        {
-            self.participants.hosts.swap(0, 1);
-        }
-        self.steps = self.participants.steps_to_strike(episode).into();
+        let (leader, prefers_leader) = (self.nodes[leader].clone(), self.random.chance(ON_LEADER));
+        self.participants = Participants::new(episode, leader, followers, prefers_leader);
+        (self.command, self.watcher.includes_clients) = (None, episode.is_alone);
+        self.prepend(self.participants.steps_to_strike(episode));
     }
 
-    fn execute(&mut self, step: Step, now: Time, next_id: InjectionId) {
+    fn execute(&mut self, step: Step, id: InjectionId) {
+        let cut = |hosts: &[NodeId]| Fault::Cut(BadLinks::between(hosts, &self.nodes));
         match step {
-            Step::Remove(hosts) | Step::Kill(hosts) if hosts.is_empty() => {}
+            Step::Remove(hosts) | Step::Kill(hosts) | Step::Cut(hosts) if hosts.is_empty() => {}
             Step::Remove(hosts) if self.accepts(&hosts[0], "partition") => {
-                self.order(Fault::Cut(BadLinks::between(&hosts, &self.nodes)));
                 // Otherwise TCP would deliver all that they have missed, and nothing would recover.
-                self.reset(&hosts);
-                self.away.push((next_id, hosts));
+                let reset = self.reset(&hosts);
+                self.begin(id, cut(&hosts), hosts);
+                self.orders.extend(reset);
             }
             Step::Remove(hosts) | Step::Kill(hosts) => {
-                self.order(Fault::Kill(hosts.clone()));
-                self.away.push((next_id, hosts));
+                self.begin(id, Fault::Kill(hosts.clone()), hosts);
             }
-            Step::Return(hosts) => {
-                let ending = self.away.extract_if(.., |(_, away)| hosts.contains(&away[0]));
-                self.orders.extend(ending.map(|(id, _)| Order::End(id)));
-            }
-            Step::Reset(host) => self.reset(&[host]),
+            Step::Cut(hosts) => self.begin(id, cut(&hosts), hosts),
+            Step::Pause(hosts) => self.begin(id, Fault::Pause(hosts.clone()), hosts),
+            Step::Stop(host) => self.begin(id, Fault::Deploy(vec![host.clone()]), vec![host]),
+            Step::Return(hosts) => self.end(|away| away.iter().any(|it| hosts.contains(it))),
+            Step::Begin(fault) => self.begin(id, fault, Vec::new()),
+            Step::Release => self.end(<[_]>::is_empty),
+            Step::Reset(host) => match self.reset(std::slice::from_ref(&host)) {
+                Some(reset) => self.orders.push_back(reset),
+                None => self.prepend(Step::brief_cut(host)),
+            },
             Step::Run(command, node) => {
                 self.command = Some((command.clone(), node.clone()));
-                self.order(Fault::Run { command, node });
+                self.orders.push_back(Order::Begin(Fault::Run { command, node }));
             }
-            Step::Watch(hosts) => self.watcher.begin(&self.episode().clone(), hosts, &self.nodes),
-            Step::Await(Progress::Backlog(0)) => {}
-            Step::Await(progress) => {
-                let (missing_writes, timeouts) = match progress {
-                    Progress::Writes(count) | Progress::Backlog(count) => (count, 1),
-                    Progress::Service | Progress::Command => (WRITES / 2, 1),
-                    Progress::Calm => (WRITES / 2, CALM_TIMEOUTS),
-                };
-                let served = BTreeSet::new();
-                self.wait = Some(Wait { progress, since: now, served, missing_writes });
-                self.due = now + self.episodes.timeout.saturating_mul(timeouts);
+            Step::Silence => self.is_silent = true,
+            Step::Watch(hosts) => {
+                if let Some(moment) = moment_of(self.episode()) {
+                    self.watcher.begin(&hosts, moment);
+                }
             }
-            Step::Sleep(length) => self.due = now + length,
+            Step::Await(_) | Step::Sleep(_) => {}
             Step::Strike => {
+                self.watcher.end();
+                self.is_silent = false;
                 let is_at_end = self.episode().point.is_none();
-                let events = self.watcher.end();
-                self.outcome().has_all_events = is_within_limits(&events);
-                self.outcome().events = events;
                 self.outcome().is_reached.get_or_insert(is_at_end);
-                self.steps = self.participants.steps_from_strike(self.episode()).into();
+                self.prepend(self.participants.steps_from_strike(self.episode()));
             }
         }
     }
 
-    fn order(&mut self, fault: Fault) {
+    fn begin(&mut self, id: InjectionId, fault: Fault, away: Vec<NodeId>) {
         self.orders.push_back(Order::Begin(fault));
+        self.active.push((id, away));
     }
 
-    fn reset(&mut self, hosts: &[NodeId]) {
-        if self.has_tcp && self.accepts(&hosts[0], "reset") {
-            let peers = self.nodes.iter().filter(|it| !hosts.contains(it)).cloned().collect();
-            self.order(Fault::Reset { nodes: hosts.to_vec(), peers: Some(peers) });
-        }
+    /// Ends faults, which are selected by the hosts that they keep away.
+    fn end(&mut self, is_selected: impl Fn(&[NodeId]) -> bool) {
+        let ending = self.active.extract_if(.., |(_, away)| is_selected(away));
+        self.orders.extend(ending.map(|(id, _)| Order::End(id)));
     }
 
-    fn time_out(&mut self, wait: &Wait) {
-        if self.outcomes.is_empty() {
-            self.serving_count = wait.served.len();
+    /// Resets the connections of these hosts, if that is allowed. Replicas keep their clients.
+    fn reset(&self, hosts: &[NodeId]) -> Option<Order> {
+        let peers = self.nodes.iter().filter(|it| !hosts.contains(it)).cloned();
+        let peers = (!self.episode().is_alone).then(|| peers.collect());
+        (self.has_tcp && self.accepts(&hosts[0], "reset"))
+            .then(|| Order::Begin(Fault::Reset { nodes: hosts.to_vec(), peers }))
+    }
+
+    /// Notices the kinds of progress that no client sees.
+    fn observe_hosts(&mut self, now: Time, context: &FaultContext<'_>) {
+        let FaultContext { world, cluster } = context;
+        match self.awaited() {
+            Some(Progress::Task)
+                if self.command.iter().all(|(name, host)| !cluster.is_executing(host, name))
+                    && !cluster.is_terminating(world, &self.participants.hosts[0]) =>
+            {
+                // The host has restarted, and its next events belong to the start.
+                if self.episode().phase == Phase::Stop {
+                    self.watcher.end();
+                }
+            }
+            Some(Progress::Failure) if self.disk_hits(context) > self.start.disk_hits => {}
+            Some(Progress::Idle)
+                if work(world) > self.start.work + IDLE_WORK
+                    && self.nodes.iter().all(|node| self.accepts(node, "pause")) =>
+            {
+                self.prepend(Step::skip(self.steps.due().since(now), &self.nodes));
+            }
+            _ => return,
         }
-        // The strike may have broken the cluster, which a takeover might repair.
-        if !self.steps.contains(&Step::Strike) {
-            self.steps.retain(|it| matches!(it, Step::Return(_) | Step::Await(Progress::Calm)));
+        self.count_cue(now);
+    }
+
+    /// Handles the end of a step, if that has waited in vain.
+    fn time_out(&mut self) {
+        let has_struck = self.outcomes.last().is_some_and(|it| it.is_reached.is_some());
+        match self.awaited() {
+            Some(Progress::Service) if self.outcomes.is_empty() => {
+                self.serving_count = self.served.len();
+            }
+            // The strike may have broken the cluster, which a takeover might repair.
+            Some(Progress::Writes) if has_struck => {
+                let is_end =
+                    |it: &Step| matches!(it, Step::Return(_) | Step::Await(Progress::Calm));
+                self.steps.remaining.retain(|(step, _)| is_end(step));
+            }
+            Some(Progress::Failure) => self.outcome().is_reached = Some(false),
+            Some(Progress::Calm) => self.is_finished = true,
+            _ => {}
         }
-        self.is_finished = wait.progress == Progress::Calm;
     }
 
     /// Handles a point that is not a call. A stall holds the host's next change of a file.
-    fn observe_event(&mut self, now: Time, host: NodeId) {
+    fn observe_point(&mut self, now: Time, host: &NodeId) {
         let has_stall = self.episode().has_stall;
-        self.reach(&host, now + if has_stall { LONGEST_STALL } else { REACTION_TIME });
+        self.reach(host, now + if has_stall { LONGEST_STALL } else { REACTION_TIME });
         if has_stall {
-            self.watcher.await_stall(host, Search::Changes { skip: 0 });
+            let moment = Moment::Stalled(Search::Changes { skip: 0 }, LONGEST_STALL);
+            self.watcher.begin(std::slice::from_ref(host), moment);
         }
     }
 
-    /// Skips the rest of the recovery, because a host has reached the point.
+    /// Skips the rest of the phase, because a host has reached the point.
     fn reach(&mut self, host: &NodeId, strike_at: Time) {
-        self.watcher.end();
         self.participants.set_subject(host);
         self.outcome().is_reached = Some(true);
-        (self.steps, self.wait, self.due) = ([Step::Strike].into(), None, strike_at);
+        (self.steps, self.not_before) = (Stages::new([]), strike_at);
+        self.is_silent &= !self.episode().has_stall;
+        self.prepend(vec![Step::Strike]);
+    }
+}
+
+/// `None` if the strike follows the phase.
+fn moment_of(episode: &Episode) -> Option<Moment> {
+    let delay = if episode.has_stall { LONGEST_STALL } else { MARGIN };
+    match &episode.point {
+        Some(Point::Call(call, skip)) => Some(Moment::Stalled(Search::call(call, *skip), delay)),
+        Some(point) => Some(Moment::Reached(point.clone())),
+        None => episode.strike.is_none().then_some(Moment::Census),
     }
 }

@@ -49,7 +49,7 @@ pub(crate) enum Fault {
     OneMessage { message: NthMessage, delay: Option<Duration> },
     /// The time of day of these nodes is ahead, or behind if the offset is negative.
     Skew { nodes: Vec<NodeId>, offset_ns: i64 },
-    /// The syncs of these nodes stall or fail, or one write of each fails.
+    /// The syncs of these nodes stall or fail, or one write or other change of each fails.
     Disk(DiskFault, Vec<NodeId>),
     /// The TCP connections of these nodes are reset: those with `peers`, or else all.
     Reset { nodes: Vec<NodeId>, peers: Option<Vec<NodeId>> },
@@ -85,9 +85,7 @@ impl Fault {
             Self::Duplicate { .. } => "duplication",
             Self::Reorder { .. } => "reordering",
             Self::Skew { .. } => "clock",
-            Self::Disk(DiskFault::Stall, _) => "sync-stall",
-            Self::Disk(DiskFault::Failure, _) => "sync-failure",
-            Self::Disk(DiskFault::Write(_), _) => "write-failure",
+            Self::Disk(fault, _) => fault.name(),
             Self::Reset { .. } => "reset",
             Self::Connection(fault) => fault.name(),
             Self::Deploy(_) => "deploy",
@@ -96,6 +94,15 @@ impl Fault {
             Self::Stall { .. } => "stall",
             Self::Join(_) | Self::Leave(_) => "membership",
             Self::Run { .. } => "operator",
+        }
+    }
+
+    /// The name by which the key `faults` allows it.
+    pub(super) fn permission(&self) -> &'static str {
+        match self {
+            Self::Hold { .. } => "slow",
+            Self::Deploy(_) => "kill",
+            _ => self.name(),
         }
     }
 
@@ -203,6 +210,7 @@ impl Fault {
                     DiskFault::Stall => "syncs stall",
                     DiskFault::Failure => "syncs fail",
                     DiskFault::Write(_) => "one write fails",
+                    DiskFault::Change => "one change of a file fails",
                 };
                 let label = Label(format!("{what} on {}", listed(nodes)));
                 let result = each_node(context, nodes, |it, node| break_disk(it, node, *fault));
@@ -269,7 +277,7 @@ impl Fault {
             | Self::OneMessage { .. } => Some(Effect::NoTraffic),
             Self::Reset { nodes, .. } => nodes.first().map(|_| Effect::NoConnection),
             Self::Disk(_, nodes) if self.spared(context) == *nodes => None,
-            Self::Disk(DiskFault::Write(_), _) => Some(Effect::NoWrite),
+            Self::Disk(DiskFault::Write(_) | DiskFault::Change, _) => Some(Effect::NoWrite),
             Self::Disk(..) => Some(Effect::NoSync),
             Self::Pause(nodes) => (self.spared(context) != *nodes).then_some(Effect::Hit),
             Self::Skew { nodes, .. } => nodes.first().map(|_| Effect::Hit),

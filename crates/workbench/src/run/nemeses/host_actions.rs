@@ -6,6 +6,7 @@ use glomers_check::Value;
 use glomers_protocol::NodeId;
 
 use super::FaultContext;
+use crate::plan::Behavior;
 use crate::run::cluster::DiskFault;
 
 /// The history's result for a fault that affected no sync or connection.
@@ -86,9 +87,11 @@ pub(super) fn break_disk(
     index: usize,
     fault: DiskFault,
 ) -> &'static str {
+    let is_error =
+        fault != DiskFault::Stall && Behavior::DISK_ERRORS_AT_START.is_in(context.cluster.revision);
     if !context.cluster.is_running(context.world, index) {
         "not-running"
-    } else if !context.cluster.is_ready(context.world, index) {
+    } else if !is_error && !context.cluster.is_ready(context.world, index) {
         // The node might then fail to answer init, and would be blamed for that.
         "starting"
     } else {

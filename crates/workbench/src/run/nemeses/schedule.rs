@@ -200,7 +200,7 @@ impl Nemesis {
         context: &mut FaultContext<'_>,
     ) -> Option<Step> {
         for Schedule { ambush, due, pace, active, .. } in &mut self.schedules {
-            if ambush.as_mut().is_some_and(|ambush| ambush.observe(context.world)) {
+            if ambush.as_mut().is_some_and(|ambush| ambush.watcher.poll(context.world).is_some()) {
                 *due = Some(now + REACTION_TIME);
             }
             if let Pace::DiskErrors(errors) = pace

@@ -105,6 +105,8 @@ Faults
   fail syncs on n1            each fsync fails with EIO
   fail write 2 on n1          the second write to the node's files during the
                               fault fails with ENOSPC
+  fail change on n1           the next call that creates, renames, removes or
+                              resizes one of its files fails with EIO
   reset n1                    reset the TCP connections of these nodes
   reset n1 from n2            reset only those between the two groups
   reset this connection       reset only that of `requests` or `answers`. A
@@ -344,6 +346,9 @@ impl fmt::Display for Fault {
             }
             Self::Disk(DiskFault::Write(position), nodes) => {
                 write!(formatter, "fail write {position} on {}", list(nodes))
+            }
+            Self::Disk(DiskFault::Change, nodes) => {
+                write!(formatter, "fail change on {}", list(nodes))
             }
             Self::Reset { nodes, peers: None } => write!(formatter, "reset {}", list(nodes)),
             Self::Reset { nodes, peers: Some(peers) } => {

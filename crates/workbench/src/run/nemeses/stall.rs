@@ -12,10 +12,9 @@ use glomers_protocol::text::excerpt;
 use glomers_world::HostIndex;
 use glomers_world::internal::stalls::{Point, Search, Site, Stall, StallId, Stalling};
 
-use super::ambush::{Ambush, MARGIN};
-use super::episodes::EpisodeRunner;
 use super::fault::{Fault, Injection};
 use super::script::{Start, Statement};
+use super::watcher::{MARGIN, Watcher};
 use super::{Definition, FaultContext, Nemesis, REACTION_TIME, Step, kill};
 use crate::plan::{Behavior, HostKind, Plan};
 use crate::run::CheckedPlan;
@@ -185,7 +184,8 @@ impl Nemesis {
         let of_episode = self.episode_runner.as_mut().and_then(|it| it.observe_stall(now, node));
         let mut longest = of_episode.unwrap_or(MARGIN);
         for schedule in &mut self.schedules {
-            if let Some(delay) = schedule.ambush.as_mut().and_then(Ambush::observe_stall) {
+            if let Some(delay) = schedule.ambush.as_mut().and_then(|it| it.watcher.observe_stall())
+            {
                 (schedule.due, longest) = (Some(now + delay), longest.max(delay));
             }
         }
@@ -218,9 +218,9 @@ impl Nemesis {
     /// Tells each host what to search for. Call it before the world continues.
     pub(super) fn update_searches(&mut self, now: Time, context: &mut FaultContext<'_>) {
         let racing = self.stalls.random.as_mut().map_or(&[][..], |it| it.targets(now, context));
-        let doomed = self.schedules.iter().filter_map(|it| it.ambush.as_ref()?.awaited_stalls());
-        let doomed =
-            doomed.chain(self.episode_runner.as_ref().and_then(EpisodeRunner::awaited_stalls));
+        let watchers = self.schedules.iter().filter_map(|it| Some(&it.ambush.as_ref()?.watcher));
+        let watchers = watchers.chain(self.episode_runner.iter().map(|runner| &runner.watcher));
+        let doomed = watchers.filter_map(Watcher::search);
         let wanted = (racing.iter().map(|node| (node, Search::Races)))
             .chain(doomed.flat_map(|(nodes, search)| nodes.iter().map(move |node| (node, search))));
         let mut wanted: BTreeMap<HostIndex, Search> = wanted

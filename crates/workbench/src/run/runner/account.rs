@@ -39,6 +39,7 @@ impl Runner<'_> {
             work: work(&self.world),
             hash_before_recovery: self.hash_before_recovery,
             restarts: mem::take(&mut self.cluster.restarts),
+            excused_exits: mem::take(&mut self.cluster.excused_exits),
             commands: self.cluster.command_tallies(&self.world),
             file_uses: self.cluster.file_uses(&self.world),
             logs: mem::take(&mut self.cluster.logs),

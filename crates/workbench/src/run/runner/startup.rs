@@ -39,7 +39,8 @@ impl Runner<'_> {
             self.world.set_date(date.unix_time());
         }
         let mut faults = self.plan.batch_faults().iter().flatten().chain(self.plan.faults());
-        let has_deploys = faults.any(|it| matches!(it.fault, Some(Fault::Deploy(_))));
+        let has_deploys = faults.any(|it| matches!(it.fault, Some(Fault::Deploy(_))))
+            || self.plan.has(Behavior::STOPPABLE_SERVERS) && !self.plan.has_test();
         self.cluster.configure(&self.plan, has_deploys, &mut self.world)?;
         self.startup_decoder = Decoder::follow(&mut self.world);
         match self.plan.cluster {

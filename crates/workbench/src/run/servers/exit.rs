@@ -33,7 +33,8 @@ pub(crate) fn start_hint(hint: Option<&str>, machine: MachineModel) -> Option<St
 pub(crate) struct Exit {
     /// The server that has ended. `None` for a client, or if the launcher itself has failed.
     pub(crate) server: Option<String>,
-    report: ExitReport,
+    /// Without the launcher's own line.
+    pub(crate) report: ExitReport,
 }
 
 impl Exit {

@@ -119,7 +119,9 @@ impl Lack {
             _ => {
                 kinds.contains(&FindingKind::Recovery)
                     || run.lacks_final_reads()
-                        && (plan.load.is_crash_test || plan.cluster.is_some())
+                        && (plan.load.is_crash_test
+                            || !plan.episodes.is_empty()
+                            || plan.cluster.is_some())
             }
         };
         if is_unanswered {

@@ -2,15 +2,15 @@
 //! shard learns the same.
 //!
 //! - `subject`: the result; `failed`: the runs that were not valid;
-//! - `recoveries`: the points at which replicas are attacked;
+//! - `phases`: the points at which episodes attack;
 //! - `baseline`, `profile` and `survey`: the runs of a test program; `targets`: where batches aim;
 //! - `fixtures`: the requests with which that program prepares its data.
 
 pub(crate) mod baseline;
 mod failed;
 mod fixtures;
+mod phases;
 pub(crate) mod profile;
-mod recoveries;
 mod stores;
 mod subject;
 pub(super) mod survey;
@@ -23,10 +23,11 @@ use glomers_world::HAS_SUPERVISOR;
 
 use self::baseline::{ProbeError, baseline};
 use self::failed::FailedProbe;
-pub(super) use self::subject::RecoveryPoints;
+#[cfg(test)]
+pub(super) use self::subject::PhasePoints;
 pub use self::subject::Subject;
 use super::limits::Limits;
-use super::promise::RECOVERY;
+use super::table::SELECTIONS;
 use crate::executor::{ExecuteError, Executor, Finished, Job};
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, KillStorage, Load, Plan};
@@ -60,9 +61,11 @@ pub fn probe(plan: &Plan, limits: &Limits, executor: &Executor<'_>) -> Result<Su
         },
         None if restarts || may_stall => {
             let mut subject = watch_workload(plan, restarts, executor)?;
-            if limits.episodes_ruled_out_by().is_none() && limits.selects(RECOVERY) {
-                subject.recoveries =
-                    recoveries::survey(without_faults(plan), limits, &mut subject, executor)?;
+            if limits.episodes_ruled_out_by().is_none()
+                && SELECTIONS.iter().any(|it| limits.selects(it))
+            {
+                subject.phases =
+                    phases::survey(without_faults(plan), limits, &mut subject, executor)?;
             }
             subject
         }

@@ -7,8 +7,6 @@ use crate::plan::settings::SettingKind;
 use crate::plan::{HostKind, Kind, Plan, PlannedHost};
 use crate::workloads;
 
-/// The strategy that attacks [`replicas`] while they recover.
-pub(super) const RECOVERY: &str = "recovery";
 /// Maelstrom never duplicates messages, so that fault must be named.
 const OF_MESSAGES: [&str; 5] = ["partition", "one-way", "loss", "reordering", "pause"];
 /// A test program has further default faults in every command.

@@ -11,7 +11,7 @@ use glomers_protocol::text::{escape, list};
 use super::behavior::Features;
 use super::coverage::PlanCoverage;
 use super::doubts::Doubt;
-use super::episodes::EpisodeCoverage;
+use super::table::coverage::EpisodeCoverage;
 use super::{Coverage, Goals, SeedResult, Verdict, rows};
 use crate::run::account::CommandTally;
 use crate::search::judge::LONG_RECOVERY;
@@ -171,11 +171,17 @@ impl Report {
             text.push('\n');
         }
         let (unsuccessful, commands) = describe_commands(&self.results).unzip();
-        text.extend(
-            unsuccessful
-                .into_iter()
-                .chain(self.allowed_failures().filter(|_| validity == Validity::Valid)),
-        );
+        text.extend(unsuccessful);
+        if validity == Validity::Valid {
+            let title = "These failures are interruptions or accepted, so they don't count";
+            text += &most_frequent(title, &self.allowed_messages());
+        }
+        if !is_invalid {
+            text += &most_frequent(
+                "These exits were excused, and the nodes restarted",
+                &self.excused_exits(),
+            );
+        }
         let planned = self.plan_coverage();
         text.extend(planned.iter().map(|coverage| {
             let fallbacks = coverage.fallbacks().map(|fallback| format!("It took {fallback}.\n"));
@@ -240,7 +246,7 @@ impl Report {
         PlanCoverage::of(self.results.iter().filter_map(|run| run.service.as_ref()))
     }
 
-    /// Which faults the sweep has tried during recoveries, if it has planned any.
+    /// Which episodes the sweep has tried, if it has planned any.
     pub fn episodes(&self) -> Option<EpisodeCoverage> {
         EpisodeCoverage::sum(self.results.iter().filter_map(|run| run.episodes.as_ref()))
     }
@@ -253,22 +259,9 @@ impl Report {
         )
     }
 
-    fn allowed_failures(&self) -> Option<String> {
-        const MAX_LISTED: usize = 5;
-        let groups = Some(self.allowed_messages()).filter(|groups| !groups.is_empty())?;
-        let mut text =
-            "These failures are interruptions or accepted, so they don't count:\n".to_owned();
-        for (message, times) in groups.iter().take(MAX_LISTED) {
-            let _ = writeln!(text, "  {times} × {}", excerpt(message, 140));
-        }
-        if groups.len() > MAX_LISTED {
-            let _ = writeln!(
-                text,
-                "  and {} more, which --format json lists",
-                groups.len() - MAX_LISTED
-            );
-        }
-        Some(text + "\n")
+    /// The exits that a disk error or SIGTERM has excused, with their counts.
+    pub fn excused_exits(&self) -> Vec<(&str, u64)> {
+        grouped_messages(self.results.iter().flat_map(|run| &run.excused_exits).map(String::as_str))
     }
 
     /// What the example of a group needs to fail, or else to get a verdict.
@@ -416,4 +409,21 @@ impl fmt::Display for Report {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(formatter, "{}{}", self.details(), self.summary())
     }
+}
+
+/// A paragraph with the most frequent messages, if there are any.
+fn most_frequent(title: &str, groups: &[(&str, u64)]) -> String {
+    const MAX_LISTED: usize = 5;
+    if groups.is_empty() {
+        return String::new();
+    }
+    let mut text = format!("{title}:\n");
+    for (message, times) in groups.iter().take(MAX_LISTED) {
+        let _ = writeln!(text, "  {times} × {}", excerpt(message, 200));
+    }
+    if groups.len() > MAX_LISTED {
+        let _ =
+            writeln!(text, "  and {} more, which --format json lists", groups.len() - MAX_LISTED);
+    }
+    text + "\n"
 }

@@ -9,12 +9,12 @@ use glomers_check::Validity;
 
 pub(super) use self::isolation::Scope;
 use super::coverage::ServiceResult;
-use super::episodes::EpisodeCoverage;
 use super::probe::survey::fails_beside_itself;
 use super::promise::is_consensus;
 use super::reruns::learn_templates;
 use super::setup::Setup;
 use super::strategies::{OVERLAP, Strategy};
+use super::table::coverage::EpisodeCoverage;
 use super::turn::fault_name;
 use super::{Behavior, SeedResult, Verdict};
 use crate::executor::{ExecuteError, Executor, Job};
@@ -198,9 +198,9 @@ impl Seed {
 
     /// Adds the coverage, and describes the episode in which a failure has appeared.
     fn add_episodes(&self, result: &mut SeedResult, run: &Conclusion) {
-        let (Setup { episodes, subject, .. }, plan) = (&*self.setup, &self.plan);
+        let (Setup { table, subject, .. }, plan) = (&*self.setup, &self.plan);
         let outcomes = &run.facts.account.episodes;
-        result.episodes = Some(EpisodeCoverage::new(episodes, subject, plan, outcomes));
+        result.episodes = Some(EpisodeCoverage::new(table, subject, plan, outcomes));
         let witness = run.all_findings().find(|finding| finding.kind.is_some());
         let end = witness.and_then(|finding| finding.operations.iter().max());
         let index = outcomes.iter().rposition(|it| end.is_none_or(|end| it.after_index < *end));

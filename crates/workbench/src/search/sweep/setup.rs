@@ -8,9 +8,9 @@ use super::limits::Limits;
 use super::probe::Subject;
 use super::probe::baseline::fit_to_test;
 use super::probe::survey::SECOND_SEED;
-use super::{episodes, promise};
+use super::promise;
+use super::table::Table;
 use crate::plan::cases::CaseResult;
-use crate::plan::episodes::Episode;
 use crate::plan::service::{PointKind, Survey, TestRule};
 use crate::plan::{KillStorage, Plan, PlannedHost};
 use crate::run::nemeses::{ADVERSARY, KILL, OPERATOR, STALL};
@@ -31,8 +31,7 @@ pub(super) struct Setup {
     pub(super) base: Plan,
     pub(super) limits: Limits,
     pub(super) subject: Subject,
-    /// The attacks on its recoveries, by rank.
-    pub(super) episodes: Vec<Episode>,
+    pub(super) table: Table,
     pub(super) baselines: Baselines,
     /// Whether its test has the command `case`.
     pub(super) selects_cases: bool,
@@ -52,16 +51,15 @@ impl Setup {
         base.load.has_probed_roles =
             limits.adds_faults() && (subject.has_syncs || !subject.durable_roles.is_empty());
         base.load.waits_for_recovery = !limits.fixes_recovery && !promise::has_targets(&base);
-        let is_probed = HAS_SUPERVISOR && !subject.recoveries.is_empty();
-        let episodes =
-            if is_probed { episodes::ranked(&base, &limits, &subject) } else { Vec::new() };
+        let is_probed = HAS_SUPERVISOR && !subject.phases.is_empty();
+        let table = if is_probed { Table::new(&base, &limits, &subject) } else { Table::default() };
         let selects_cases = subject.survey.is_some() && base.test_options().selects_cases;
         Self {
             baselines: Baselines::new(base.clone()),
             base,
             limits,
             subject,
-            episodes,
+            table,
             selects_cases,
         }
     }

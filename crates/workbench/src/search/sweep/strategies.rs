@@ -9,11 +9,13 @@ mod overlap;
 mod points;
 mod random;
 mod recovery;
+mod selection;
 mod stalls;
 
 use std::collections::BTreeMap;
 
 use super::setup::{Reason, Setup};
+use super::table::RECOVERY;
 use super::turn::{Draft, Turn};
 use crate::plan::service::Survey;
 use crate::search::trial::Trial;
@@ -57,10 +59,14 @@ pub static STRATEGIES: &[Strategy] = &[
 pub(super) const OVERLAP: &str = "overlap";
 
 impl Strategy {
-    /// Its weight for this system.
+    /// Its weight for this system. With a table, one round of all strategies tries each cell once.
     pub(super) fn weight_in(&self, setup: &Setup) -> usize {
         const FAVOR: usize = 3;
-        self.weight * if (self.is_favored)(setup) { FAVOR } else { 1 }
+        match setup.table.selection(self.name) {
+            Some(selection) => selection.first_pass() + usize::from(self.name != RECOVERY),
+            None if (self.is_favored)(setup) => self.weight * FAVOR,
+            None => self.weight,
+        }
     }
 
     /// Whether a seed with these effects has done what the strategy is for.

@@ -18,6 +18,8 @@ use crate::{text, workloads};
 
 /// The minimum length of the period without faults at the end of a run.
 const CALM_PERIOD: Duration = Duration::from_secs(10);
+/// One seed in this many keeps all of that period, because a failure may take seconds to appear.
+const SEEDS_PER_FULL_CALM: u64 = 4;
 /// The rate that the busiest seeds reach at least.
 const BUSY_HZ: f64 = 100.0;
 /// The range of rates against the adversary: enough to grow logs, and cheap enough for many seeds.
@@ -80,6 +82,7 @@ pub(super) fn vary_load(plan: &mut Plan, limits: &Limits) -> Vec<String> {
         let is_rate_open = swarm.rate || has_stalls && limits.is_official;
         plan.load.has_quiet_end = is_rate_open && !has_targets(plan);
         plan.load.rereads = swarm != Swarm::NONE && !has_targets(plan);
+        plan.load.has_full_calm = seed % SEEDS_PER_FULL_CALM == SEEDS_PER_FULL_CALM - 1;
     }
     choices
 }
@@ -106,7 +109,9 @@ fn vary_nodes(plan: &mut Plan, swarm: Swarm, random: &mut Random) -> String {
     if plan.has_fault(STALL) {
         count = 1 + (count - 1) % STALLED_NODES;
     }
-    plan.nodes = numbered_nodes(count.max(min).min(max).max(plan.min_node_count()));
+    // A peer that has the data too would hide its loss.
+    let count = if plan.episodes.need_one_node() { 1 } else { count.max(min).min(max) };
+    plan.nodes = numbered_nodes(count.max(plan.min_node_count()));
     text::count(plan.nodes.len() as u64, "node")
 }
 
@@ -154,9 +159,10 @@ fn vary_latency(plan: &mut Plan, random: &mut Random, long_tail: &mut Random) ->
     ];
     let bound_ms = if plan.latency.is_none() { 50.0 } else { 2.0 * plan.latency.mean_ms };
     // A third of the runs have no latency, so that scheduling alone decides the order of messages.
-    // The adversary mostly needs messages that stay in flight while it reacts.
+    // The adversary mostly needs messages that stay in flight while it reacts, and episodes always.
     let instant = if has_adversary(plan) { 0.1 } else { 1.0 / 3.0 };
-    let mut share = if random.chance(instant) { 0.0 } else { random.f64() };
+    let is_instant = random.chance(instant) && plan.episodes.is_empty();
+    let mut share = if is_instant { 0.0 } else { random.f64() };
     // It prefers short latencies, because a slow cluster completes few writes that could be lost.
     // So do stalls, which need free clients.
     if share > 0.0 && (has_adversary(plan) || plan.has_fault(STALL)) && plan.latency.is_none() {

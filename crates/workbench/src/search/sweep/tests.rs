@@ -13,6 +13,7 @@ pub(super) fn result(seed: u64, operations: u64, failure: Option<&str>) -> SeedR
         stalls: None,
         service: None,
         episodes: None,
+        excused_exits: Vec::new(),
         commands: Vec::new(),
         recovered_slowly: false,
         allowed_failures: Vec::new(),

@@ -4,7 +4,7 @@ use std::mem;
 
 use glomers_check::internal::CompactSort;
 use glomers_check::{Finding, Validity, Value};
-use glomers_world::{Deviation, Note};
+use glomers_world::{Deviation, Note, NoteKind};
 
 use super::checkers::Observers;
 use super::{Analysis, Location, Observed};
@@ -145,6 +145,7 @@ impl Observed {
             }
         }
         all.extend(reports.notes.iter().map(|note| Warning::new(WarningKind::NodeNote, 1, note)));
+        all.extend(nodes::of_excused_exits(&facts.account.excused_exits));
         all.extend(nodes::of_notes(
             observations.notes.iter().filter(|it| !self.is_reported(it, outcome)),
         ));
@@ -156,8 +157,11 @@ impl Observed {
     }
 
     /// Whether a note needs no warning: a finding names its limit, or it is about a blocked thread,
-    /// whose call has a note of its own.
+    /// whose call has a note of its own. An excused exit has a warning with its last line.
     fn is_reported(&self, note: &Note, outcome: &Outcome) -> bool {
+        if note.kind == NoteKind::ExitAfterFailedSync {
+            return true;
+        }
         self.observations.model_limits.iter().zip(&outcome.named_limits).any(|(limit, is_named)| {
             (*is_named || limit.deviation == Deviation::BlockedThread) && limit.note() == *note
         })

@@ -36,6 +36,8 @@ pub(crate) enum Wanted {
     Writes,
     /// Many changes in a short time.
     Backlog,
+    /// No operation at all.
+    Nothing,
 }
 
 const BUSY: usize = usize::MAX;

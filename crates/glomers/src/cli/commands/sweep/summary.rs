@@ -99,8 +99,14 @@ impl<'a> Summary<'a> {
         let group = |(message, count): (&str, u64)| {
             Value::record([("message", Value::from(message)), ("count", count.into())])
         };
-        let allowed: Vec<Value> = report.allowed_messages().into_iter().map(group).collect();
-        let allowed = (!allowed.is_empty()).then_some(("allowed-failures", Value::Vector(allowed)));
+        let allowed = [
+            ("allowed-failures", report.allowed_messages()),
+            ("excused-exits", report.excused_exits()),
+        ];
+        let allowed = allowed
+            .into_iter()
+            .filter(|(_, messages)| !messages.is_empty())
+            .map(|(key, messages)| (key, Value::Vector(messages.into_iter().map(group).collect())));
         let mut details = report.details();
         if reused > 0 {
             let all = report.results().len();

@@ -27,6 +27,7 @@ use glomers_node::{Random, Time};
 
 use super::attack::{Attack, Move};
 use super::tactic::{Tactic, skewed};
+use crate::run::nemeses::stages::{Stages, Wait};
 use crate::workloads::generator::{Aim, Wanted};
 
 /// Some protocols have no follow-ups.
@@ -97,26 +98,7 @@ fn grammar(skew: Duration) -> [(Move, Target, RangeInclusive<Stage>, [f64; 2]); 
 pub(super) struct Combination {
     pub(super) victim: usize,
     moves: Vec<(Attack, RangeInclusive<Stage>)>,
-    /// The current stage, and those that follow it, in reverse order.
-    stage: Option<Stage>,
-    remaining: Vec<(Stage, Wait)>,
-    /// The current stage ends at `latest`, or with this many cues after `earliest`.
-    earliest: Time,
-    latest: Time,
-    missing_cues: u64,
-}
-
-/// A stage lasts until the cluster has made progress, so that it fits any rate of operations.
-struct Wait {
-    min: Duration,
-    cues: u64,
-    max: Duration,
-}
-
-impl Wait {
-    fn fixed(length: Duration) -> Self {
-        Self { min: length, cues: 0, max: length }
-    }
+    stages: Stages<Stage>,
 }
 
 /// The nodes of a combination, and its time scale.
@@ -175,20 +157,13 @@ impl Combination {
         Self::of(node, moves.collect(), remaining)
     }
 
+    /// `waits` has the last stage first.
     fn of(
         victim: usize,
         moves: Vec<(Attack, RangeInclusive<Stage>)>,
-        remaining: Vec<(Stage, Wait)>,
+        waits: Vec<(Stage, Wait)>,
     ) -> Self {
-        Self {
-            victim,
-            moves,
-            stage: None,
-            remaining,
-            earliest: Time::ZERO,
-            latest: Time::ZERO,
-            missing_cues: 0,
-        }
+        Self { victim, moves, stages: Stages::new(waits.into_iter().rev()) }
     }
 
     /// The moves that end with the current stage.
@@ -198,28 +173,27 @@ impl Combination {
 
     /// Enters the next stage, and returns the moves that begin with it. `None` after the last.
     pub(super) fn advance(&mut self, now: Time) -> Option<Vec<Attack>> {
-        let (stage, Wait { min, cues, max }) = self.remaining.pop()?;
-        (self.stage, self.missing_cues) = (Some(stage), cues);
-        (self.earliest, self.latest) = (now + min, now + max);
+        self.stages.advance(now)?;
         Some(self.moves_at(RangeInclusive::start))
     }
 
     /// When the current stage ends.
     pub(super) fn due(&self) -> Time {
-        if self.missing_cues == 0 { self.earliest } else { self.latest }
+        self.stages.due()
     }
 
     pub(super) fn observe(&mut self, now: Time, cue: Cue) {
-        let awaited = if self.stage == Some(Stage::Lag) { Cue::FollowUp } else { Cue::Write };
-        if cue == awaited && now >= self.earliest {
-            self.missing_cues = self.missing_cues.saturating_sub(1);
+        let awaited =
+            if self.stages.current == Some(Stage::Lag) { Cue::FollowUp } else { Cue::Write };
+        if cue == awaited {
+            self.stages.count_cue(now);
         }
     }
 
     /// The moves that also hold the follow-up in flight, unless it has ended the lag.
     pub(super) fn repeat_holds(&mut self) -> Vec<Attack> {
         let mut holds = Vec::new();
-        if self.stage == Some(Stage::Lag) && self.missing_cues > 0 {
+        if self.stages.current == Some(Stage::Lag) && self.stages.lacks_cues() {
             for attack in self.moves_at(RangeInclusive::start) {
                 if attack.action == Move::HoldNext && !holds.contains(&attack) {
                     holds.push(attack);
@@ -232,7 +206,7 @@ impl Combination {
 
     /// The victim gets the writes that it may lose, and then the reads that would miss newer ones.
     pub(super) fn aim(&self) -> Option<Aim> {
-        let wanted = match self.stage? {
+        let wanted = match self.stages.current? {
             Stage::Lag | Stage::Narrow => Wanted::Writes,
             Stage::Wake => Wanted::Reads,
             Stage::Prepare | Stage::Congest(_) | Stage::Crash | Stage::Replace => return None,
@@ -241,7 +215,8 @@ impl Combination {
     }
 
     fn moves_at(&self, bound: fn(&RangeInclusive<Stage>) -> &Stage) -> Vec<Attack> {
-        let moves = self.moves.iter().filter(|(_, stages)| Some(*bound(stages)) == self.stage);
+        let moves =
+            self.moves.iter().filter(|(_, stages)| Some(*bound(stages)) == self.stages.current);
         moves.map(|(attack, _)| *attack).collect()
     }
 }

@@ -258,6 +258,10 @@ impl<'a> Reader<'a> {
                 self.expect("on")?;
                 Fault::Disk(fault, self.some_nodes()?)
             }
+            "fail" if self.accept("change") => {
+                self.expect("on")?;
+                Fault::Disk(DiskFault::Change, self.some_nodes()?)
+            }
             "stall" | "fail" => {
                 self.expect("syncs")?;
                 self.expect("on")?;

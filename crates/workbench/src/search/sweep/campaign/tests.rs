@@ -5,13 +5,13 @@ use glomers_node::Random;
 
 use super::*;
 use crate::plan::batch::Target;
-use crate::plan::episodes::{self, Recovery, Strike};
+use crate::plan::episodes::{self, Phase, Strike};
 use crate::plan::service::{Context, Point, PointKind, Survey};
 use crate::plan::{ClusterFile, KillStorage};
 use crate::run::nemeses::adversary::{FAULTS, TACTICS};
 use crate::run::nemeses::{ADVERSARY, OPERATOR, STALL};
 use crate::search::sweep::Swarm;
-use crate::search::sweep::probe::RecoveryPoints;
+use crate::search::sweep::probe::PhasePoints;
 
 const CLIENT: &str = "[client]\nrun = 'client'";
 const TEST: &str = "[test]\nrun = 'test'";
@@ -90,17 +90,16 @@ fn any_case(case: u64) -> (Plan, Limits, Subject) {
     let mut subject = if sometimes() { Subject::default() } else { durable(&plan, !sometimes()) };
     subject.has_threads = !sometimes();
     subject.survey = (plan.has_test() && limits.adds_faults()).then(|| survey(&plan, points));
-    if limits.episodes_ruled_out_by().is_none() {
-        let observed = |recovery| RecoveryPoints {
+    if limits.episodes_ruled_out_by().is_none() && !plan.has_test() {
+        let observed = |phase| PhasePoints {
             role: plan.hosts()[0].role.clone(),
-            recovery,
+            phase,
             points: (0..points as u32)
                 .map(|it| episodes::Point::Call("rename()".into(), it))
                 .collect(),
             is_whole: true,
         };
-        subject.recoveries =
-            [Recovery::Routine, Recovery::Rejoin, Recovery::Failover].map(observed).into();
+        subject.phases = [Phase::Routine, Phase::Rejoin, Phase::Failover].map(observed).into();
     }
     (plan, limits, subject)
 }
@@ -260,8 +259,8 @@ fn every_episode_gets_a_seed_and_kills_only_durable_hosts() {
         let limits = Limits { strategies: vec!["recovery".into()], ..limits };
         let may_kill = !subject.durable_roles.is_empty() && plan.hosts()[0].accepts("kill");
         let Ok(campaign) = Campaign::new(plan, limits, subject) else { continue };
-        let all = &campaign.setup.episodes;
-        let seeds = 0..all.len().div_ceil(4) as u64;
+        let all = Vec::from_iter(campaign.setup.table.episodes());
+        let seeds = 0..=all.len().div_ceil(4) as u64;
         let planned = Vec::from_iter(seeds.flat_map(|seed| campaign.plan(seed).0.episodes.list));
         assert!(all.iter().all(|episode| planned.contains(episode)), "case {case}");
         let kills = [Some(Strike::Kill), Some(Strike::KillWithLeader)];

@@ -13,7 +13,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::failed::FailedProbe;
-use crate::plan::episodes::{Point, Recovery};
+use crate::plan::episodes::{Phase, Point};
 use crate::plan::service::{Survey, TestRule};
 use crate::plan::{KillStorage, Plan, PlannedHost};
 use crate::run::account::FileUse;
@@ -42,25 +42,31 @@ pub struct Subject {
     pub(crate) test_rules: BTreeSet<TestRule>,
     /// Its points, if faults may be planned there.
     pub(crate) survey: Option<Survey>,
-    /// For each role with replicas, its routine and then its recoveries.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) recoveries: Vec<RecoveryPoints>,
+    /// The phases of each role.
+    #[serde(default, rename = "recoveries", skip_serializing_if = "Vec::is_empty")]
+    pub(crate) phases: Vec<PhasePoints>,
     /// The probe's own runs that have failed, although the system must survive their faults.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) failed_runs: Vec<FailedProbe>,
 }
 
-/// The points of one recovery, in their order.
+/// The points of one phase, in their order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct RecoveryPoints {
+pub(crate) struct PhasePoints {
     pub(crate) role: String,
-    pub(crate) recovery: Recovery,
+    #[serde(rename = "recovery")]
+    pub(crate) phase: Phase,
     pub(crate) points: Vec<Point>,
-    /// False if there are too many, or if the cluster broke before this recovery.
+    /// False if there are too many, or if the cluster broke before this phase.
     pub(crate) is_whole: bool,
 }
 
 impl Subject {
+    /// `None` if the probe has not tried that phase.
+    pub(crate) fn points(&self, role: &str, phase: &Phase) -> Option<&[Point]> {
+        Some(&self.phases.iter().find(|it| it.role == role && it.phase == *phase)?.points)
+    }
+
     /// Whether a host must survive the kills of a plan, also together with its peers.
     pub(crate) fn survives_kills(&self, plan: &Plan, host: &PlannedHost) -> bool {
         self.durable_roles.contains_key(&host.role)

@@ -1,24 +1,25 @@
 //! The operator commands of a cluster file, with one kind of fault aimed into them.
 
-use super::Strategy;
+use super::{Strategy, selection};
 use crate::plan::PlannedHost;
 use crate::plan::service::Survey;
 use crate::run::nemeses::{AIMED_AT_COMMANDS, KILL, OPERATOR};
 use crate::search::sweep::promise::is_consensus;
 use crate::search::sweep::setup::{Reason, Setup, require, unless_ruled_out};
+use crate::search::sweep::table;
 use crate::search::sweep::turn::{Draft, Turn, describe_faults};
 use crate::search::trial::{Action, Outage, Trial};
 
 pub(super) const STRATEGY: Strategy = Strategy {
-    name: "commands",
+    name: table::COMMANDS,
     weight: 8,
     is_favored: |_| false,
-    does: "runs operator commands, and aims kills, pauses and partitions into them",
+    does: "runs operator commands, and aims kills, pauses and faults of the network into them",
     needs: "a cluster file with `operator.NAME`",
     effects: &[OPERATOR],
     applies,
     trials: Some(trials),
-    plan,
+    plan: |turn| selection::plan_or(turn, table::COMMANDS, at_random),
 };
 
 /// What happens to the host of an operator command. Kills have the most moments to choose from.
@@ -33,7 +34,7 @@ fn applies(setup: &Setup) -> Result<(), Reason> {
     unless_ruled_out(setup.limits.commands_ruled_out_by.as_deref())
 }
 
-fn plan(turn: &Turn<'_>) -> Draft {
+fn at_random(turn: &Turn<'_>) -> Draft {
     if !turn.trials.is_empty() {
         return turn.next_trial();
     }

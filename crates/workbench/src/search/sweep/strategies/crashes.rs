@@ -2,29 +2,30 @@
 
 use std::time::Duration;
 
-use super::Strategy;
+use super::{Strategy, selection};
 use crate::plan::Plan;
 use crate::run::nemeses::{KILL, STALL};
 use crate::search::sweep::promise::{is_accepted, is_consensus};
 use crate::search::sweep::setup::Setup;
+use crate::search::sweep::table;
 use crate::search::sweep::turn::{Draft, POWER_FAILURE, Turn, describe_faults};
 
 pub(super) const STRATEGY: Strategy = Strategy {
-    name: "crashes",
+    name: table::CRASHES,
     weight: 2,
     is_favored: |_| false,
-    does: "kills nodes or cuts their power, while they change files or recover",
+    does: "kills nodes or cuts their power, while they work, start, stop or are idle",
     needs: "a node that reads its files after a restart",
     effects: &[KILL, POWER_FAILURE],
     applies: |setup| setup.has_files_for(&[KILL]),
     trials: None,
-    plan,
+    plan: |turn| selection::plan_or(turn, table::CRASHES, at_random),
 };
 
 /// The range of the mean time between two kills.
 const INTERVAL_MS: (u64, u64) = (1_000, 3_000);
 
-fn plan(turn: &Turn<'_>) -> Draft {
+fn at_random(turn: &Turn<'_>) -> Draft {
     let mut plan = turn.begin(&[KILL]);
     if turn.cycle(&[true, false]) {
         turn.cut_power(&mut plan);

@@ -1,21 +1,22 @@
 //! Single failed writes and syncs, and a restart that shows what they have left on the disk.
 
-use super::Strategy;
 use super::crashes::crash_test;
+use super::{Strategy, selection};
 use crate::run::nemeses::{DISK_ERRORS, KILL};
 use crate::search::sweep::setup::{Reason, Setup, require};
+use crate::search::sweep::table;
 use crate::search::sweep::turn::{Draft, Turn};
 
 pub(super) const STRATEGY: Strategy = Strategy {
-    name: "disk-errors",
+    name: table::DISK_ERRORS,
     weight: 2,
     is_favored: |_| false,
-    does: "fails single writes or syncs of a node, and then restarts it",
+    does: "fails a change of a node's files, and then restarts the node",
     needs: "a node that reads its files after a restart",
     effects: &DISK_ERRORS,
     applies,
     trials: None,
-    plan,
+    plan: |turn| selection::plan_or(turn, table::DISK_ERRORS, at_random),
 };
 
 const WRITE: &str = DISK_ERRORS[0];
@@ -34,7 +35,7 @@ fn variants(setup: &Setup) -> Vec<(&'static str, bool)> {
     all.filter(|&(error, _)| setup.allows(error) && (error == WRITE || syncs)).collect()
 }
 
-fn plan(turn: &Turn<'_>) -> Draft {
+fn at_random(turn: &Turn<'_>) -> Draft {
     let (error, cuts_power) = turn.cycle(&variants(turn.setup));
     let faults = [KILL, error].into_iter().filter(|fault| turn.setup.allows(fault));
     let mut plan = turn.begin(&Vec::from_iter(faults));

@@ -2,9 +2,11 @@
 //!
 //! If a replica loses a change, the next change of that key covers the loss. And the workload soon
 //! stops using a key, although a node may lose its value much later. So some keys are written only
-//! once, and after the faults, every key is read at every node. That ends the run.
+//! once, and after the faults, every key is read at every node. That ends the run, except in
+//! the seeds that wait for a later loss, and then read all keys again.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use glomers_check::{Name, OperationKind};
 
@@ -22,6 +24,8 @@ const SINGLE_KEYS: u64 = 1_000;
 const BACKLOG_KEYS: usize = 100_000;
 /// A run ends early only after this many operations have succeeded, which is enough for a verdict.
 const MIN_SUCCESSES: u64 = 20;
+/// The second reads begin after this fraction of the period without faults.
+const SECOND_READS: f64 = 0.8;
 
 pub(super) struct Reread<G> {
     inner: G,
@@ -35,6 +39,8 @@ pub(super) struct Reread<G> {
     changed: BTreeSet<i128>,
     recent: BTreeSet<i128>,
     calm: Option<Calm>,
+    /// How long after the last fault the second reads begin, if they are still to come.
+    second_reads: Option<Duration>,
     nodes: Vec<Node>,
     /// The key that each thread is rereading.
     reading: Vec<Option<i128>>,
@@ -66,6 +72,7 @@ impl<G> Reread<G> {
             changed: BTreeSet::new(),
             recent: BTreeSet::new(),
             calm: None,
+            second_reads: plan.load.has_full_calm.then(|| plan.liveness.mul_f64(SECOND_READS)),
             nodes: vec![Node::default(); plan.endpoints().len()],
             reading: vec![None; plan.concurrency],
             successes: BTreeMap::new(),
@@ -127,12 +134,14 @@ impl<G: Generator> Generator for Reread<G> {
 
     fn next_unpaced(&mut self, context: &Context<'_>) -> Option<OperationRequest> {
         let calm = context.free.calm?;
-        if self.calm.replace(calm) != Some(calm) {
+        let is_due = |after: &mut Duration| calm.is_final && context.now >= calm.since + *after;
+        if self.calm.replace(calm) != Some(calm) || self.second_reads.take_if(is_due).is_some() {
             self.begin(calm);
         }
         let mut free = (0..self.reading.len()).filter(|thread| context.free.contains(*thread));
         if calm.is_final
             && context.now >= calm.since + AFTER_FAULTS
+            && self.second_reads.is_none()
             && self.is_all_read()
             && self.has_tested_enough()
         {

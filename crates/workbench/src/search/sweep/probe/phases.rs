@@ -1,4 +1,4 @@
-//! Observes each recovery of a cluster once, and finds its points.
+//! Observes each phase of a cluster once, and finds its points.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -6,42 +6,46 @@ use std::time::Duration;
 use glomers_world::Latency;
 
 use super::failed::FailedProbe;
-use super::subject::{RecoveryPoints, Subject};
+use super::subject::{PhasePoints, Subject};
 use crate::executor::{ExecuteError, Executor};
-use crate::plan::episodes::{Episode, Episodes, Point, Recovery};
+use crate::plan::episodes::{Episode, Episodes, EventKind, Outcome, Phase, Point};
 use crate::plan::{Load, Plan, numbered_nodes};
 use crate::run::CheckedPlan;
 use crate::run::nemeses::ADVERSARY;
 use crate::search::judge::Run;
 use crate::search::sweep::limits::Limits;
-use crate::search::sweep::promise::replicas;
+use crate::search::sweep::table::promises::Role;
 
 const NODES: usize = 3;
 const CLIENTS_PER_NODE: usize = 5;
 const RATE_HZ: f64 = 15.0;
-/// Without latency, many steps of a recovery would have the same time.
+/// Without latency, many steps of a phase would have the same time.
 const LATENCY_MS: f64 = 2.0;
 /// The range of the length of the text that identifies a line of a log.
 const PHRASE_CHARS: (usize, usize) = (6, 60);
-/// How many lines and sends of one recovery are points.
+/// How many lines and sends of one phase are points.
 const MAX_POINTS: usize = 40;
 
-/// The points of all recoveries. `plan` has no faults.
+/// The points of all phases. `plan` has no faults.
 pub(super) fn survey(
     mut plan: Plan,
     limits: &Limits,
     subject: &mut Subject,
     executor: &Executor<'_>,
-) -> Result<Vec<RecoveryPoints>, ExecuteError> {
-    if limits.swarm.nodes && plan.min_node_count() <= NODES && NODES < plan.nodes.len() {
-        plan.nodes = numbered_nodes(NODES);
-    }
-    let episodes = Episodes::new(episodes(&plan, subject), plan.recovery);
+) -> Result<Vec<PhasePoints>, ExecuteError> {
+    let list = Role::all(&plan, subject).iter().flat_map(Role::phases).collect();
+    let episodes = Episodes::new(list, plan.recovery);
     if episodes.is_empty() {
         return Ok(Vec::new());
     }
+    let nodes = if episodes.need_one_node() { 1 } else { NODES };
+    if limits.swarm.nodes && plan.min_node_count() <= nodes && nodes < plan.nodes.len() {
+        plan.nodes = numbered_nodes(nodes);
+    }
+    if limits.swarm.clients {
+        plan.concurrency = CLIENTS_PER_NODE * plan.endpoints().len();
+    }
     let plan = CheckedPlan::new(Plan {
-        concurrency: CLIENTS_PER_NODE * plan.endpoints().len(),
         rate_hz: RATE_HZ,
         latency: if plan.latency.is_none() {
             Latency::constant_ms(LATENCY_MS)
@@ -58,57 +62,36 @@ pub(super) fn survey(
         ..plan
     })?;
     let run = Run::execute(plan, executor)?;
-    subject.failed_runs.extend(FailedProbe::of_violation(&run, "each kind of recovery"));
-    let (plan, outcomes) = (run.plan, run.conclusion.facts.account.episodes);
-    let (mut routine, mut rejoin, mut all) = (Known::default(), Known::default(), Vec::new());
-    for (index, Episode { role, recovery, .. }) in plan.episodes.list.iter().enumerate() {
-        let mut known = match recovery {
-            Recovery::Routine => Known::default(),
-            Recovery::RejoinAfter(_) => rejoin.clone(),
-            _ => routine.clone(),
-        };
+    let outcomes = &run.conclusion.facts.account.episodes;
+    subject
+        .failed_runs
+        .extend(FailedProbe::of_violation(&run, "each kind of recovery, stop and command"));
+    let (mut routine, mut earlier, mut all) = (Known::default(), Known::default(), Vec::new());
+    for (index, Episode { role, phase, .. }) in run.plan.episodes.list.iter().enumerate() {
         let events = outcomes.get(index).map_or(&[][..], |outcome| &outcome.events);
-        let mut points = known.add(events);
-        match recovery {
-            Recovery::Routine => routine = known,
-            Recovery::Rejoin => rejoin = known,
-            Recovery::RejoinAfter(_) => points.retain(|point| !rejoin.0.contains(point)),
-            _ => {}
-        }
+        let mut points = match phase {
+            Phase::Routine => {
+                (routine, earlier) = Default::default();
+                routine.add(events)
+            }
+            Phase::RejoinAfter(_) => earlier.new_points(events, |_| false),
+            Phase::Idle => {
+                earlier.new_points(events, |it| EventKind::of(Some(it)) == EventKind::Change)
+            }
+            _ => routine.clone().add(events),
+        };
+        earlier.add(events);
         let others = |point: &Point| !matches!(point, Point::Call(..));
         let mut count = 0;
         points.retain(|point| {
             count += usize::from(others(point));
             !others(point) || count <= MAX_POINTS
         });
-        let is_whole = count <= MAX_POINTS
-            && outcomes.get(index).is_some_and(|outcome| outcome.has_all_events);
-        let (role, recovery) = (role.clone(), recovery.clone());
-        all.push(RecoveryPoints { role, recovery, points, is_whole });
+        let is_whole =
+            count <= MAX_POINTS && outcomes.get(index).is_some_and(Outcome::has_all_events);
+        all.push(PhasePoints { role: role.clone(), phase: phase.clone(), points, is_whole });
     }
     Ok(all)
-}
-
-/// Each recovery of each role with several hosts.
-fn episodes(plan: &Plan, subject: &Subject) -> Vec<Episode> {
-    let mut episodes = Vec::new();
-    for host in replicas(plan) {
-        let (may_cut, may_kill) = (host.accepts("partition"), subject.survives_kills(plan, &host));
-        let mut recoveries = vec![Recovery::Routine];
-        recoveries.extend(may_cut.then_some(Recovery::Rejoin));
-        recoveries.extend(may_kill.then_some(Recovery::Restart));
-        recoveries.push(Recovery::Failover);
-        for command in plan.operator_commands().unwrap_or_default() {
-            if command.hosts.contains(&host.name) {
-                let kinds = [Recovery::Command, Recovery::RejoinAfter];
-                recoveries.extend(kinds.map(|kind| kind(command.name.clone())));
-            }
-        }
-        if may_cut || may_kill {
-            episodes.extend(recoveries.into_iter().map(|it| Episode::observing(&host.role, it)));
-        }
-    }
-    episodes
 }
 
 /// The events that have been seen, with each phrase of a log by itself.
@@ -116,10 +99,17 @@ fn episodes(plan: &Plan, subject: &Subject) -> Vec<Episode> {
 struct Known(BTreeSet<Point>);
 
 impl Known {
-    /// Adds the events of a recovery, and returns its points: the calls, the first sends and the
-    /// new lines. A fault can only follow all sends and lines of an instant, so one stands for all.
+    /// The points of a phase that mostly repeats earlier ones: those that are new, or kept anyway.
+    fn new_points(&self, events: &[(Duration, Point)], is_kept: fn(&Point) -> bool) -> Vec<Point> {
+        let mut points = self.clone().add(events);
+        points.retain(|point| is_kept(point) || !self.0.contains(point));
+        points
+    }
+
+    /// Adds the events of a phase, and returns its points: the calls, the first sends and the
+    /// new lines. A fault can only follow all sends or lines of an instant, so one stands for all.
     fn add(&mut self, events: &[(Duration, Point)]) -> Vec<Point> {
-        let (mut points, mut last) = (Vec::new(), None);
+        let (mut points, mut taken) = (Vec::new(), BTreeSet::new());
         for (at, event) in events {
             let new = match event {
                 Point::Log(line) => {
@@ -132,7 +122,8 @@ impl Known {
                 }
             };
             let is_call = matches!(event, Point::Call(..));
-            points.extend(new.filter(|_| is_call || last.replace(at) != Some(at)));
+            points
+                .extend(new.filter(|_| is_call || taken.insert((at, EventKind::of(Some(event))))));
         }
         points
     }

@@ -1,0 +1,67 @@
+//! Each fault meets the events of each phase of a single server. `projects::recoveries` has the
+//! phases of replicas.
+
+use serde_json::Value;
+
+use crate::operator_commands::{CLIENT, COMPACT, assert_replays_exactly, describe, project, sweep};
+
+const LIGHT: &str = "-w g-set --rate 10 --latency 1 -j 1";
+
+/// A strategy finds the bug of a server with these traits, in a run that has these faults.
+fn finds(traits: &str, keys: &str, strategy: &str, faults: &[&str]) {
+    let Some(sandbox) = project() else { return };
+    describe(&sandbox, traits, keys, CLIENT);
+    sweep(&sandbox, &format!("{LIGHT} --strategy {strategy} --seeds 0..12"))
+        .expect_code(1)
+        .expect_said(&["`lost`", "episodes"]);
+    let script = sandbox.read("faults.txt");
+    assert!(faults.iter().all(|fault| script.contains(fault)), "{script}");
+    assert_replays_exactly(&sandbox, 1);
+}
+
+#[test]
+fn a_rename_fails_in_a_command() {
+    finds("ignores-rename-errors", COMPACT, "disk-errors", &["at rename", "fail change"]);
+}
+
+#[test]
+fn a_start_is_interrupted() {
+    finds("recovers-in-place", "", "crashes", &["at write(journal)"]);
+}
+
+#[test]
+fn a_clean_stop_is_interrupted() {
+    finds("compacts-at-stop compacts-in-place", "", "crashes", &["deploy db"]);
+}
+
+#[test]
+fn the_work_of_a_timer_is_interrupted() {
+    finds("compacts-when-idle compacts-in-place", "", "crashes", &["at write(journal)"]);
+}
+
+#[test]
+#[ignore = "takes long"]
+fn a_busy_server_is_paused_until_its_timer_is_due() {
+    finds("compacts-when-idle compacts-in-place ticks", "", "crashes", &["pause db"]);
+}
+
+#[test]
+fn the_first_seed_finds_a_loss_or_a_crash_at_every_clean_stop() {
+    let Some(sandbox) = project() else { return };
+    for (traits, said) in [("forgets-at-stop", "`lost`"), ("crashes-at-stop", "SIGSEGV")] {
+        describe(&sandbox, traits, "", CLIENT);
+        sweep(&sandbox, &format!("{LIGHT} --seeds 0..1")).expect_code(1).expect_said(&[said]);
+    }
+}
+
+#[test]
+fn a_correct_server_survives_each_cell_and_its_excused_exits_are_listed() {
+    let Some(sandbox) = project() else { return };
+    describe(&sandbox, "compacts-at-stop compacts-when-idle", COMPACT, CLIENT);
+    let ended = sweep(&sandbox, &format!("{LIGHT} --seeds 0..14 --format json"));
+    let results: Value = ended.expect_code(0).stdout.parse().expect("it is JSON");
+    let cells = &results["recoveries"]["cells"];
+    assert!(cells["known"].as_u64() > Some(20) && cells["tried"] == cells["known"], "{cells}");
+    let exits = results["excused-exits"].to_string();
+    assert!(exits.contains("after SIGTERM: stopped") && exits.contains("of its disk"), "{exits}");
+}

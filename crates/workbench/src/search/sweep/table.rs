@@ -1,0 +1,111 @@
+//! The table of events by faults, from which a sweep of a workload takes its episodes.
+//!
+//! A row is a kind of event in a phase, and a column is a strike. The episodes of a cell differ in
+//! their point. Four strategies divide the cells among them.
+//!
+//! - `promises`: the phases and strikes that a role must survive;
+//! - `ranking`: the order of the episodes; `coverage`: which were tried.
+
+pub(crate) mod coverage;
+pub(super) mod promises;
+mod ranking;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::limits::Limits;
+use super::probe::Subject;
+use crate::plan::Plan;
+use crate::plan::episodes::{Episode, EventKind, Phase, Strike};
+
+pub(super) const RECOVERY: &str = "recovery";
+pub(super) const CRASHES: &str = "crashes";
+pub(super) const DISK_ERRORS: &str = "disk-errors";
+pub(super) const COMMANDS: &str = "commands";
+pub(super) const SELECTIONS: [&str; 4] = [RECOVERY, CRASHES, DISK_ERRORS, COMMANDS];
+
+/// A boot costs more than an episode, so each seed has several.
+pub(super) const EPISODES_PER_SEED: usize = 6;
+
+/// Why no system has episodes in a cell.
+fn why_empty(phase: &Phase, event: EventKind, strike: Strike) -> Option<&'static str> {
+    use EventKind::{Change, Log, Request, Send};
+    use Strike::{Delay, Fail, Kill, KillWithLeader, LosePeer, OldMessages, Pause, Reset};
+    Some(match (event, strike) {
+        (Request | Send | Log, Fail) => "Only a change of a file can get a disk error.",
+        (Change | Log, Reset | Delay) => "Only a request or a send can be lost or late.",
+        (Request, Kill | KillWithLeader) => {
+            "A request leaves no trace until the next change, send or log line."
+        }
+        (Send, KillWithLeader) => "Data that is sent but not saved is lost at the next change.",
+        (Request | Change | Log, Pause) | (Request | Change, LosePeer) => {
+            "Other hosts notice nothing until the next send."
+        }
+        (Change | Send, OldMessages) => "A host reads old messages where it reads requests.",
+        (_, OldMessages) if !matches!(phase, Phase::Rejoin | Phase::Failover) => {
+            "Only an election, and the catch-up that follows it, have a former leader."
+        }
+        (_, KillWithLeader | LosePeer) if matches!(phase, Phase::Stop | Phase::Idle) => {
+            "No write depends on a host that stops or is idle."
+        }
+        _ => return None,
+    })
+}
+
+/// The strategy that tries an episode.
+fn strategy_of(episode: &Episode) -> &'static str {
+    let is_recovery = episode.phase.is_recovery() && !episode.is_alone;
+    match (&episode.phase, episode.strike) {
+        (_, Some(Strike::Fail)) => DISK_ERRORS,
+        (Phase::Command(_) | Phase::RejoinAfter(_), _) => COMMANDS,
+        (_, Some(Strike::Kill | Strike::KillWithLeader)) if !is_recovery => CRASHES,
+        _ => RECOVERY,
+    }
+}
+
+/// Each role has a table of its own.
+fn cell_of(episode: &Episode) -> (&str, &Phase, EventKind, Option<Strike>) {
+    (&episode.role, &episode.phase, episode.event(), episode.strike)
+}
+
+/// The episodes of a sweep, by strategy.
+#[derive(Debug, Default)]
+pub(super) struct Table(BTreeMap<&'static str, Selection>);
+
+/// The episodes of one strategy, each list by rank.
+#[derive(Debug, Default)]
+pub(super) struct Selection {
+    /// One episode of each cell.
+    pub(super) first: Vec<Episode>,
+    pub(super) rest: Vec<Episode>,
+}
+
+impl Table {
+    pub(super) fn new(plan: &Plan, limits: &Limits, subject: &Subject) -> Self {
+        let ranked = ranking::ranked(plan, limits, subject);
+        let (mut table, mut cells) = (Self::default(), BTreeSet::new());
+        for episode in ranked.iter().filter(|episode| limits.selects(strategy_of(episode))) {
+            let Selection { first, rest } = table.0.entry(strategy_of(episode)).or_default();
+            if cells.insert(cell_of(episode)) { first } else { rest }.push(episode.clone());
+        }
+        table
+    }
+
+    /// `None` if the strategy has no episodes.
+    pub(super) fn selection(&self, strategy: &str) -> Option<&Selection> {
+        self.0.get(strategy)
+    }
+
+    pub(super) fn episodes(&self) -> impl Iterator<Item = &Episode> {
+        self.0.values().flat_map(|selection| selection.first.iter().chain(&selection.rest))
+    }
+}
+
+impl Selection {
+    /// How many seeds it takes to try each cell once.
+    pub(super) fn first_pass(&self) -> usize {
+        self.first.len().div_ceil(EPISODES_PER_SEED)
+    }
+}
+
+#[cfg(test)]
+mod tests;
