@@ -8,6 +8,8 @@ mod decoder;
 mod log;
 pub(crate) mod name;
 mod retries;
+#[cfg(test)]
+pub(crate) mod samples;
 pub(super) mod status;
 
 use std::collections::BTreeMap;

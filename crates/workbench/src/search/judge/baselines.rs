@@ -107,15 +107,9 @@ impl Baselines {
         runs: &mut Runs<'_>,
     ) -> Result<bool, ExecuteError> {
         self.shows_changes.get_or_try(store.clone(), || {
-            let (baseline, mut names) = (self.of_suite(runs)?, BTreeSet::new());
-            let exchanges = baseline.account.exchanges.iter();
-            let commits =
-                exchanges.filter(|it| it.request.dest == *store && it.synced_at.is_some());
-            let all = Vec::from_iter(commits.map(|commit| &commit.request));
-            // Heartbeats may outnumber the other commits, or one script may make all of them.
-            let firsts = Vec::from_iter(all.iter().copied().filter(|it| names.insert(&it.name)));
-            let samples = [&firsts, &all].map(|it| it.iter().step_by(1 + it.len() / SAMPLES));
-            let times = samples.into_iter().flatten().map(|it| it.at).chain([baseline.idle_from]);
+            let baseline = self.of_suite(runs)?;
+            let samples = sample_commits(&baseline.account.exchanges, store);
+            let times = samples.into_iter().chain([baseline.idle_from]);
             let rules = times.map(|at| TestRule::ReadsState(at, store.clone()));
             let account = runs.execute(self.plan_with(rules))?;
             Ok(account.snapshots.windows(2).any(|pair| pair[0].records != pair[1].records))
@@ -149,6 +143,16 @@ impl Baselines {
         }
         plan
     }
+}
+
+/// The times of some commits of a store. They are spread over the names and over the run, since
+/// heartbeats may outnumber the other commits, or one script may make all of them.
+fn sample_commits(exchanges: &[Exchange], store: &NodeId) -> BTreeSet<Duration> {
+    let commits = exchanges.iter().filter(|it| it.request.dest == *store && it.synced_at.is_some());
+    let (all, mut names) = (Vec::from_iter(commits.map(|it| &it.request)), BTreeSet::new());
+    let firsts = Vec::from_iter(all.iter().copied().filter(|it| names.insert(&it.name)));
+    let samples = [&firsts, &all].map(|it| it.iter().step_by(1 + it.len() / SAMPLES));
+    samples.into_iter().flatten().map(|request| request.at).collect()
 }
 
 impl FixedParts {
@@ -188,5 +192,22 @@ impl<K: Ord, V: Clone> Memo<K, V> {
         }
         let value = compute()?;
         Ok(values().entry(key).or_insert(value).clone())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::run::requests::samples::{STORE, commit};
+
+    #[test]
+    fn samples_span_the_commits_of_one_name_and_include_a_rare_one() {
+        let mut commits = Vec::from_iter((0..100).map(|second| commit("EVAL", second)));
+        commits[1] = commit("SET", 1);
+        let times = sample_commits(&commits, &STORE.into());
+        assert!(times.contains(&commits[1].request.at) && times.len() <= 2 * SAMPLES, "{times:?}");
+        for quarter in commits.chunks(25) {
+            assert!(quarter.iter().any(|commit| times.contains(&commit.request.at)), "{times:?}");
+        }
     }
 }

@@ -109,21 +109,8 @@ impl FailedRun<'_> {
 
     /// Whether that request has caused a commit, and so has a copy of it before the failure.
     pub(super) fn is_repeated(&self) -> bool {
-        let (Some(first), all) = (self.in_flight(), &self.account.exchanges) else { return false };
-        let commits = |index: usize| {
-            let Exchange { request, synced_at, reply, .. } = &all[index];
-            let end = reply.map_or(request.at, |reply| reply.sent_at);
-            let mut during = all[index..].iter().take_while(|other| other.request.at < end);
-            synced_at.is_some()
-                || during
-                    .any(|other| other.request.src == request.dest && other.synced_at.is_some())
-        };
-        let is_next =
-            |&index: &usize| all[index].request.src == all[first].request.src && commits(index);
-        commits(first)
-            && (first + 1..all.len()).find(is_next).is_some_and(|next| {
-                all[next].digest == all[first].digest && all[next].request.at < self.failure.at
-            })
+        let all = &self.account.exchanges;
+        self.in_flight().is_some_and(|first| is_repeated_before(self.failure.at, all, first))
     }
 
     /// The same faults, but that request is held, and then lost.
@@ -229,6 +216,43 @@ impl FailedRun<'_> {
     }
 }
 
+/// Whether the exchange at index `first` causes a commit, and its sender's next such one is a copy.
+fn is_repeated_before(end: Duration, all: &[Exchange], first: usize) -> bool {
+    let commits = |index: usize| {
+        let Exchange { request, synced_at, reply, .. } = &all[index];
+        let replied_at = reply.map_or(request.at, |reply| reply.sent_at);
+        let mut during = all[index..].iter().take_while(|other| other.request.at < replied_at);
+        synced_at.is_some()
+            || during.any(|other| other.request.src == request.dest && other.synced_at.is_some())
+    };
+    let is_next =
+        |&index: &usize| all[index].request.src == all[first].request.src && commits(index);
+    commits(first)
+        && (first + 1..all.len())
+            .find(is_next)
+            .is_some_and(|next| all[next].digest == all[first].digest && all[next].request.at < end)
+}
+
 fn statement(at: Duration, lasts: Option<Duration>, fault: Fault) -> Statement {
     Statement { start: Start::At(at), lasts, fault: Some(fault) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::run::requests::samples::{commit, request};
+
+    #[test]
+    fn only_a_committed_copy_before_the_failure_is_a_repetition() {
+        let failure = Duration::from_secs(2);
+        for (next, expected) in [
+            (commit("INCR a", 1), true),
+            (commit("INCR a", 3), false),
+            (commit("INCR b", 1), false),
+            (request("INCR a", 1), false),
+        ] {
+            let all = [commit("INCR a", 0), next];
+            assert_eq!(is_repeated_before(failure, &all, 0), expected, "{:?}", all[1]);
+        }
+    }
 }

@@ -221,3 +221,25 @@ fn effect(name: &str, extent: Extent, outcomes: &[WriteOutcome]) -> Effect {
     let operation = name.split_once(':').map_or(name.to_owned(), |(start, _)| format!("{start}:*"));
     Effect { operation, extent, is_acknowledged: false, writes }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::run::requests::Exchange;
+    use crate::run::requests::samples::{STORE, commit, request};
+
+    #[test]
+    fn a_later_commit_is_no_retry_if_an_earlier_copy_wrote_nothing() {
+        for (write, between, expected) in [
+            ("LREM job", request("LREM job", 1), true),
+            ("LREM job", request("LREM other", 1), false),
+            ("LREM job", Exchange { reply: None, ..request("LREM job", 1) }, false),
+            ("COMMIT", request("COMMIT", 1), false),
+        ] {
+            let all = [commit(write, 0), between, commit(write, 2)];
+            let calls = Calls::new(&all, &FixedParts::of(&all), &[STORE.into()]);
+            let commits = Vec::from_iter(calls.of_test().filter(|call| call.is_commit));
+            assert_eq!(has_idle_retry(&calls, &commits), expected, "{:?}", all[1]);
+        }
+    }
+}
