@@ -18,7 +18,8 @@ pub(super) fn describe(outcome: &dyn Display, output: &[String]) -> String {
     let lines: Vec<&str> = output.iter().map(|it| it.trim()).filter(|it| !it.is_empty()).collect();
     let Some(last) = lines.last() else { return format!("{outcome}, and printed nothing.") };
     let error = LoggedError::last_in(output.join("\n").as_bytes()).map(|error| error.summary);
-    let message = marked_message(&lines).or(error.as_deref()).unwrap_or(last);
+    let message = marked_message(&lines).or(error.as_deref());
+    let message = message.or_else(|| usage_error(&lines)).unwrap_or(last);
     let names_test = |line: &&str| failed_test(line).is_some();
     let mut context: Vec<&str> = lines.iter().copied().filter(names_test).collect();
     if context.is_empty() {
@@ -41,6 +42,12 @@ fn marked_message<'a>(lines: &[&'a str]) -> Option<&'a str> {
     block.last().map(|line| line[1..].trim()).or_else(|| lines.iter().copied().rfind(has_position))
 }
 
+/// The line `PROGRAM: error: REASON` that follows the usage of a program.
+fn usage_error<'a>(lines: &[&'a str]) -> Option<&'a str> {
+    let usage = lines.iter().rposition(|line| line.contains("usage: "))?;
+    lines[usage..].iter().copied().find(|line| line.contains(": error: "))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -60,6 +67,11 @@ mod tests {
                 "AssertionError: 2 == 1\n    at a (a.js:1)\n\nNode.js v20",
                 "failed: AssertionError: 2 == 1",
             ),
+            (
+                "ERROR: usage: pytest [options]\npytest: error: no option -n\n  rootdir: /app",
+                "failed: pytest: error: no option -n\nERROR: usage: pytest [options]",
+            ),
+            ("db: error: reset\nexpected 1", "failed: expected 1\ndb: error: reset"),
             ("counting\nexpected 1", "failed: expected 1\ncounting"),
             ("\n", "failed, and printed nothing."),
         ] {
