@@ -76,8 +76,9 @@ fn shards_with_a_budget_merge_unless_one_is_missing_or_was_killed() {
 /// A sweep whose first seed fails at once, and whose second seed would take hours.
 fn stuck_sweep(sandbox: &Sandbox) -> &'static str {
     let (mark, hostile) = (sandbox.path().join("started"), program("hostile"));
-    let mark = mark.display();
-    let script = format!("[ -e {mark} ] && exec {hostile} none\n: >{mark}");
+    // The store does not exist yet during the runs of the probe.
+    let (mark, store) = (mark.display(), sandbox.store().display().to_string());
+    let script = format!("[ -e {mark} ] && exec {hostile} none\n[ -d {store} ] && : >{mark}");
     sandbox.write_program("node", &format!("#!/bin/sh\n{script}\nexec {hostile} wrong-echo\n"));
     "sweep -w echo --bin ./node --node-count 1 --nemesis none --time-limit 10000000 --jobs 1"
 }

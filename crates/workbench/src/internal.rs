@@ -4,6 +4,7 @@ pub use crate::plan::cases::{CaseRequest, CaseResult, CaseVerdict, Ruling};
 pub use crate::plan::cluster_file::accepted::Accepted;
 pub use crate::plan::cluster_file::case_placeholder::CasePlaceholder;
 pub use crate::plan::cluster_file::definition::{CASE, STATE, STATE_TOO_LARGE};
+pub use crate::plan::project::{CONFIG_FILE, project_root};
 pub use crate::plan::service::{Survey, TestRule};
 pub use crate::plan::suite::{
     CaseReport, CaseStatus, GROUP_SEPARATOR, Message, SuiteEnd, SuiteReport,
@@ -11,12 +12,15 @@ pub use crate::plan::suite::{
 pub use crate::regressions::kept_fault::KeptFault;
 pub use crate::run::account::{Account, CommandTally};
 pub use crate::run::nemeses::script::length::fit_time_limit;
+pub use crate::run::replay::triggers::with_triggers;
 pub use crate::run::servers::command::TERMINATE;
 pub use crate::run::servers::folders::VOLUMES;
+pub use crate::run::servers::preparation::prepare_for;
 pub use crate::search::experiment::run_experiment_with;
 pub use crate::search::judge::{Run, judge_replay};
 pub use crate::search::shrink::brief::shrink_briefly;
 pub use crate::search::sweep::acceptance::Acceptance;
+pub use crate::search::sweep::backlog::{Backlog, UnfinishedSeed};
 pub use crate::search::sweep::campaign::{Campaign, Estimate, Recorder, RunJob};
 pub use crate::search::sweep::cases::{CaseTable, CaseTally};
 pub use crate::search::sweep::coverage::{PlanCoverage, ServiceResult};
@@ -25,9 +29,9 @@ pub use crate::search::sweep::effects::{Effects, Roster, StrategyEffects};
 pub use crate::search::sweep::grid::{Cell, Grid};
 pub use crate::search::sweep::limits::Limits;
 pub use crate::search::sweep::probe::baseline::{ProbeError, baseline, fit_to_test};
-pub use crate::search::sweep::probe::{Subject, probe};
+pub use crate::search::sweep::probe::{Subject, is_nondeterministic, probe};
 pub use crate::search::sweep::problems::Problem;
-pub use crate::search::sweep::report::doubts;
+pub use crate::search::sweep::report::{doubts, unjudged, with_partial_results};
 pub use crate::search::sweep::rows::CaseRow;
 pub use crate::search::sweep::strategies::{STRATEGIES, Strategy};
 pub use crate::verdict::decision::{Outcome, decide};

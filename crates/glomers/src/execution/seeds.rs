@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use glomers_workbench::executor::{ExecuteError, Executor, Job, Nodes};
-use glomers_workbench::internal::{Campaign, Recorder, Run, RunJob, work};
+use glomers_workbench::internal::{Backlog, Campaign, Recorder, Run, RunJob, work};
 use glomers_workbench::plan::Plan;
 use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::{CheckedPlan, Event, RunError};
@@ -31,10 +31,11 @@ pub(crate) fn sweep(
     program: &NodeProgram,
     campaign: &Campaign,
     seeds: impl IntoIterator<Item = u64>,
+    backlog: &Backlog,
     is_wanted: impl Fn(&SeedResult) -> bool + Sync,
     mut see: impl FnMut(SeedResult, Option<UnstoredRun>) -> ControlFlow<()>,
 ) -> Result<(), ExecuteError> {
-    let recorder = FileRecorder { program, is_wanted: &is_wanted };
+    let recorder = FileRecorder { program, backlog, is_wanted: &is_wanted };
     campaign.run_recorded(executor, &mut seeds.into_iter(), &recorder, &mut |result, run| {
         let run = run.map(|run| UnstoredRun { seed: result.seed, run });
         see(result, run)
@@ -43,6 +44,7 @@ pub(crate) fn sweep(
 
 struct FileRecorder<'a> {
     program: &'a NodeProgram,
+    backlog: &'a Backlog,
     is_wanted: &'a (dyn Fn(&SeedResult) -> bool + Sync),
 }
 
@@ -103,6 +105,10 @@ impl Recorder for FileRecorder<'_> {
 
     fn wants(&self, result: &SeedResult) -> bool {
         (self.is_wanted)(result)
+    }
+
+    fn backlog(&self) -> &Backlog {
+        self.backlog
     }
 
     fn record(

@@ -6,9 +6,10 @@
 //! concatenated. A result also has the `inputs` that its process first used by then.
 //!
 //! With a budget, the results don't show whether their process was killed. So its header is marked
-//! as `unfinished`, and it ends with the same header without that mark.
+//! as `unfinished`, and it ends with the same header without that mark. A process that ends
+//! early also writes a line for each seed that it has `abandoned` with suspects or cleared faults.
 
-mod inputs;
+pub(super) mod inputs;
 pub(crate) mod shard;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,7 +19,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use glomers_check::Mode;
-use glomers_workbench::internal::{Campaign, Grid, Limits, Roster, Subject};
+use glomers_workbench::internal::{Campaign, Grid, Limits, Roster, Subject, UnfinishedSeed};
 use glomers_workbench::plan::Plan;
 use glomers_workbench::search::sweep::{GENERATION, Results, SeedResult};
 use glomers_world::internal::used_files;
@@ -73,6 +74,14 @@ struct Line<R> {
     result: R,
     #[serde(default, skip_serializing_if = "Inputs::is_empty")]
     inputs: Inputs,
+}
+
+/// What a [`Line`] may have.
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum Outcome {
+    Finished(Box<SeedResult>),
+    Abandoned { abandoned: Box<UnfinishedSeed> },
 }
 
 fn first_format() -> u32 {
@@ -257,7 +266,7 @@ impl Collected {
                 })?;
             } else if is_finished.is_empty() {
                 return Err(SweepFileError::NoHeader { path: path.to_owned() });
-            } else if let Ok(Line { mut result, inputs }) = serde_json::from_slice(&line) {
+            } else if let Ok(Line { result, inputs }) = serde_json::from_slice(&line) {
                 self.inputs.add(inputs, self.project.as_deref()).map_err(|name| {
                     SweepFileError::OtherTest {
                         path: path.to_owned(),
@@ -265,7 +274,10 @@ impl Collected {
                         difference: format!("the program uses {name:?}, which has changed"),
                     }
                 })?;
-                self.results.add(&mut result);
+                match result {
+                    Outcome::Finished(mut result) => self.results.add(&mut result),
+                    Outcome::Abandoned { abandoned } => abandoned.add_to(&mut self.results),
+                }
             } else if !line.is_empty() {
                 self.damaged += 1;
             }
@@ -345,10 +357,7 @@ impl SweepFile {
             io::ErrorKind::WouldBlock => SweepFileError::Locked { path: path.to_owned() },
             _ => error(cause),
         })?;
-        // An interpreter has its script among its arguments.
-        let script =
-            program.arguments.iter().map(Path::new).find(|it| it.is_absolute() && it.is_file());
-        let mut project = std::path::absolute(script.unwrap_or(&program.program)).map_err(error)?;
+        let mut project = std::path::absolute(program.main_file()).map_err(error)?;
         project.pop();
         let mut collected = Collected { project: Some(project.clone()), ..Collected::default() };
         let mut file = Self { path: path.to_owned(), file, project, header: header.clone() };
@@ -373,6 +382,18 @@ impl SweepFile {
     /// # Errors
     /// When it can't be written, such as on a full disk.
     pub(crate) fn add(&mut self, result: &SeedResult) -> Result<(), SweepFileError> {
+        self.write_outcome(result)
+    }
+
+    /// Adds a seed that the process has abandoned.
+    ///
+    /// # Errors
+    /// As [`add`](Self::add).
+    pub(crate) fn add_abandoned(&mut self, seed: &UnfinishedSeed) -> Result<(), SweepFileError> {
+        self.write_outcome(json!({ "abandoned": seed }))
+    }
+
+    fn write_outcome(&mut self, result: impl Serialize) -> Result<(), SweepFileError> {
         let inputs = Inputs::of(&used_files::take(), &self.project, &self.path);
         let line =
             serde_json::to_string(&Line { result, inputs }).expect("a result serializes to JSON");

@@ -36,6 +36,12 @@ pub(super) struct Sweep {
 }
 
 impl Sweep {
+    fn parse(ended: Ended) -> Result<Self, CommandError> {
+        let results: Value = ended.stdout.parse().map_err(|_| CommandError)?;
+        let rows = results["rows"].as_array().into_iter().flatten().map(Row::parse).collect();
+        Ok(Self { verdict: verdict(&ended)?, rows, report: ended.stderr, results })
+    }
+
     /// A count below the key `coverage`, such as `batches/boots`.
     pub(super) fn coverage(&self, path: &str) -> Result<u64, CommandError> {
         let count = self.results.pointer(&format!("/coverage/{path}"));
@@ -152,9 +158,11 @@ impl Project {
     ) -> Result<Sweep, CommandError> {
         let seeds = seeds.into().map(|seeds| format!("--seeds {seeds:?} ")).unwrap_or_default();
         let ended = self.sweep_with(&format!("{seeds}--format json {options}"));
-        let results: Value = ended.stdout.parse().map_err(|_| CommandError)?;
-        let rows = results["rows"].as_array().into_iter().flatten().map(Row::parse).collect();
-        Ok(Sweep { verdict: verdict(&ended)?, rows, report: ended.stderr, results })
+        Sweep::parse(ended)
+    }
+
+    pub(super) fn merge(&self, files: &str) -> Result<Sweep, CommandError> {
+        Sweep::parse(self.glomers(&format!("merge {files} --format json")))
     }
 
     /// Sweeps one seed, whose run becomes `store/latest`.

@@ -6,7 +6,7 @@
 //! - `limits`: what the user has decided; `probe`: what the system has; `promise`: what it must
 //!   survive; `setup`: these together;
 //! - `strategies`: the table of the ways to look for bugs; `turn` and `swarm`: their shared steps;
-//! - `batch`: a seed whose planned faults share their boots;
+//! - `batch`: a seed whose planned faults share their boots; `backlog`: the unfinished seeds;
 //! - `behavior`: what a run did, as a set of features, and an estimate of what is still unseen;
 //! - `goals`: the nodes' assertions that must hold in at least one run;
 //! - `cases`: the verdicts on a test program's cases; `problems`: a seed's other failures;
@@ -18,6 +18,7 @@
 //! - `released`: sweeps of a plan without a probe.
 
 pub(crate) mod acceptance;
+pub(crate) mod backlog;
 mod batch;
 mod behavior;
 pub(crate) mod campaign;
@@ -49,9 +50,10 @@ use std::ops::Range;
 use glomers_check::{RemarkKind, Validity};
 use serde::{Deserialize, Serialize};
 
+use self::backlog::UnfinishedSeed;
 use self::behavior::Features;
 pub use self::behavior::{Behavior, Coverage};
-use self::coverage::ServiceResult;
+use self::coverage::{ServiceResult, TrialResult};
 pub use self::goals::Goals;
 pub use self::limits::Swarm;
 use self::problems::Problem;
@@ -147,6 +149,9 @@ pub struct SeedResult {
     /// What else keeps the run of a cluster from being valid.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub problems: Vec<Problem>,
+    /// The first limitation because of which the seed may not repeat, in a sentence.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unrepeatable: Option<String>,
     /// What would decide the run, or rule out a choice that its failure may need.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -216,6 +221,11 @@ impl SeedResult {
         Self { recovered_slowly: has_waited && result.validity == Verdict::Valid, ..result }
     }
 
+    /// Its planned fault, if it has exactly one.
+    fn trial(&self) -> Option<&TrialResult> {
+        self.service.as_ref()?.trial.as_ref()
+    }
+
     /// Its cases, without the wrong ones of an unknown seed. A limit of virtual time may have
     /// caused those.
     fn proven_cases(&self) -> impl Iterator<Item = &CaseResult> {
@@ -240,6 +250,8 @@ impl SeedResult {
         let hint = conclusion
             .all_findings()
             .find(|it| is_undecided_test && it.remark == Some(RemarkKind::Hint));
+        let mut limits = conclusion.model_limits.iter();
+        let unrepeatable = limits.find(|limit| limit.deviation.affects_repeatability());
         let cases = cases::of(account);
         Self {
             service: None,
@@ -247,6 +259,7 @@ impl SeedResult {
             excused_exits: account.excused_exits.clone(),
             problems: problems::of(conclusion, &cases),
             cases,
+            unrepeatable: unrepeatable.map(ToString::to_string),
             recovered_slowly: false,
             commands: account.commands.clone(),
             symptom: conclusion.failure.as_ref().and_then(|failure| failure.symptom.clone()),
@@ -299,6 +312,7 @@ fn first_faults(script: &str) -> Vec<String> {
 #[derive(Debug, Clone, Default)]
 pub struct Results {
     by_seed: BTreeMap<u64, SeedResult>,
+    unfinished: BTreeMap<u64, UnfinishedSeed>,
     features: Features,
     goals: Goals,
     differing: BTreeSet<u64>,
@@ -356,7 +370,9 @@ impl Results {
 
     /// The report on these results.
     pub fn report(self) -> Report {
-        Report::new(self.by_seed.into_values().collect(), &self.features, self.goals)
+        let mut unfinished = Vec::from_iter(self.unfinished.into_values());
+        unfinished.retain(|it| !self.by_seed.contains_key(&it.seed));
+        Report::new(self.by_seed.into_values().collect(), unfinished, &self.features, self.goals)
     }
 }
 

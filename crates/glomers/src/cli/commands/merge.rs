@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use glomers_protocol::text::{count, escape};
-use glomers_workbench::internal::Acceptance;
+use glomers_workbench::internal::{Acceptance, unjudged};
 
 use super::sweep::replay_commands;
 use super::sweep::summary::Summary;
@@ -70,6 +70,12 @@ impl MergeArguments {
         let cluster = header.as_ref().and_then(|it| it.cluster.clone());
         let notes = acceptance(cluster.as_deref())?.apply_to(&mut results);
         let report = results.report().with_skipped(skipped);
+        if skipped == 0 && unjudged(&report).next().is_some() {
+            output::note(
+                "warning: some suspects are not judged. Run their shards again with the same \
+                 --out.",
+            );
+        }
         let workload = header.as_ref().map_or("", Header::workload);
         let roster = header.as_ref().map(|it| it.roster.clone()).unwrap_or_default();
         let mut summary = Summary::of_sweep(workload, &seeds, &report, roster, 0);
@@ -77,6 +83,7 @@ impl MergeArguments {
         summary.details.extend(current.map(|_| notes));
         let argv = current.map(|header| header.argv.as_slice());
         summary.details.extend(argv.map(|argv| replay_commands(&report, argv)));
+        summary.add_suspects(&report, argv);
         summary.add_page(&report, header.iter().flat_map(|it| it.grids.clone()).collect(), argv);
         summary.print_details(self.format)?;
         if let Some(cluster) = cluster {

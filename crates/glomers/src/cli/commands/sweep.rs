@@ -7,6 +7,7 @@ mod probing;
 mod report;
 mod run;
 pub(super) mod summary;
+mod suspects;
 
 use std::collections::BTreeSet;
 use std::num::NonZero;
@@ -25,6 +26,7 @@ use glomers_world::internal::used_files;
 
 use self::budget::{Budget, NO_END};
 use self::examples::MAX_STORED;
+use self::probing::Probed;
 use self::run::Test;
 use crate::cli::args::{Sources, limits, values};
 use crate::cli::error::CliError;
@@ -52,7 +54,8 @@ pub(crate) struct SweepArguments {
 
     /// Stop after this much real time, such as 10m, and give a verdict on the finished seeds. The
     /// time includes the probe, but a sweep always waits for its first seed or finding. A service
-    /// gets no verdict until each of its writes has had one fault.
+    /// gets no verdict until each of its writes has had one fault. Judging its last suspects may
+    /// take up to 50% longer.
     #[arg(long, value_name = "TIME", value_parser = values::positive_seconds)]
     budget: Option<Duration>,
 
@@ -119,7 +122,7 @@ pub(crate) struct SweepArguments {
 impl SweepArguments {
     pub(crate) fn run(mut self, sources: &mut Sources) -> Result<ExitStatus, CliError> {
         if self.out.is_some() {
-            used_files::start_recording();
+            used_files::record_all_lookups();
         }
         let budget = self.budget.map(Budget::start);
         self.choose_seeds(sources)?;
@@ -148,8 +151,9 @@ impl SweepArguments {
         let describe = |_| TestIdentity::new(&plan, &limits, settings.mode, &settings.program);
         let identity = self.out.as_ref().map(describe).transpose()?;
         let known = self.out.as_ref().zip(identity.as_ref());
-        let (subject, mean_run) = match known.and_then(|(path, identity)| identity.probe_in(path)) {
-            Some(subject) => (subject, None),
+        let known = known.and_then(|(path, identity)| identity.probe_in(path));
+        let Probed { subject, is_nondeterministic, mean_run } = match known {
+            Some(subject) => Probed { subject, ..Probed::default() },
             None => match self.probe(&plan, &limits, &settings) {
                 Ok(probed) => probed,
                 Err(ProbeError::Execute(ExecuteError::Canceled)) => {
@@ -165,7 +169,8 @@ impl SweepArguments {
         }
         // A default range may have fewer seeds than there are shards.
         self.seeds.end = self.seeds.end.max(self.seeds.start + shard.count);
-        let test = Test { plan, campaign, settings, acceptance, identity, shard };
+        let test =
+            Test { plan, campaign, settings, acceptance, identity, shard, is_nondeterministic };
         self.announce_plan(&test, mean_run);
         let swept = self.run_seeds(&test, budget)?;
         self.report(&test, swept)

@@ -1,8 +1,10 @@
-//! What faults that share a boot find, and what they cost. These tests use three parts of the
+//! What faults that share a boot find, and what they cost. These tests use parts of the
 //! program that no generated scenario has:
 //!
 //! - With the option `Leak`, each failed request to the store leaks one of the API's three
 //!   connections. Without any, the API fails as it does with [`Bug::NoRecovery`].
+//! - With the option `Breaker`, the API refuses requests for a minute after the third such error.
+//! - A case of the kind `RetriedDeposit` sends a failed deposit again, and asserts nothing.
 //! - A case of the kind `OwnRoute` sends one deposit to a route with the case's name.
 //! - A case of the kind `Dependent` expects the deposit of the previous case.
 
@@ -123,6 +125,80 @@ fn the_number_of_threads_changes_no_result() -> Result<(), CommandError> {
     assert_eq!([serial.verdict, parallel.verdict], [Verdict::Invalid; 2], "{}", serial.report);
     assert!(serial.coverage("batches/alone")? > 0, "{}", serial.report);
     assert_eq!(serial_seeds, parallel_seeds);
+    Ok(())
+}
+
+#[test]
+fn a_batch_may_recover_slowly() -> Result<(), CommandError> {
+    let Some(project) = new_project() else { return Ok(()) };
+    // Here, each fault gets an execution. A longer wait must keep the pauses between them.
+    project.configure(&cluster_file("Breaker", RESETS, Format::Junit, &independent_cases(3)));
+    let sweep = project.sweep(0..1, POINTS)?;
+    assert_eq!(sweep.verdict, Verdict::Valid, "{}", sweep.report);
+    assert!(sweep.report.contains("seed 0, the nodes caught up"), "{}", sweep.report);
+    Ok(())
+}
+
+#[test]
+fn a_run_in_another_case_clears_no_suspect() -> Result<(), CommandError> {
+    let Some(project) = new_project() else { return Ok(()) };
+    // The results list the cases in reverse, so the fault at the first deposit meets `once` alone.
+    let cases = "RetriedDeposit=retried UncheckedDeposit=once OwnRoute=refund";
+    let file = cluster_file("Doubled", RESETS, Format::Junit, cases)
+        .replace("[host.store]", "[host.store]\nstate = 'od -v ledger'");
+    project.configure(&format!("{file}case = './bank suite Junit {cases} --only {{case}}'"));
+    let sweep = project.sweep(0..1, POINTS)?;
+    let effects = Vec::from_iter(sweep.rows.iter().map(|row| row.effect.as_deref()));
+    assert_eq!(effects, [Some("twice")], "{}", sweep.report);
+    Ok(())
+}
+
+#[test]
+fn an_abandoned_batch_has_no_verdict_until_its_suspects_do() -> Result<(), CommandError> {
+    let Some(project) = new_project() else { return Ok(()) };
+    let cases = "Deposit=deposit Deposit=again Deposit=third";
+    project.configure(&cluster_file("Doubled ApiRetries", RESETS, Format::Tap, cases));
+    // This starts after the first pass, and ends at the first finding.
+    let abandoned = project.sweep(1..2, &format!("{POINTS} --budget 1ns --out results"))?;
+    let (unjudged, report) = (&abandoned.results["unjudged"][0], &abandoned.report);
+    let [suspect, command] =
+        [&unjudged["suspects"][0], &unjudged["command"]].map(|it| it.as_str().expect(report));
+    assert!(report.contains(suspect) && report.contains(command), "{report}");
+    assert!(command.ends_with("--seeds 1..2") && !command.contains("--budget"), "{command}");
+    assert!(abandoned.coverage("planned-runs/tried")? > 1, "{report}");
+    assert!(project.path().join(abandoned.rows[0].run.as_ref().expect(report)).is_dir());
+
+    project.accept(&["1".to_owned()])?;
+    let merged = project.merge("results")?;
+    assert_eq!((merged.verdict, merged.rows.len()), (Verdict::Unknown, 0), "{}", merged.report);
+    for key in ["unjudged", "coverage"] {
+        assert_eq!(merged.results[key], abandoned.results[key]);
+    }
+
+    project.sweep(1..2, &format!("{POINTS} --out results"))?;
+    let resumed = project.merge("results")?;
+    assert!(resumed.results["unjudged"].is_null(), "{}", resumed.report);
+    let whole = project.sweep(1..2, POINTS)?;
+    for key in ["valid?", "coverage", "cases"] {
+        assert_eq!(resumed.results[key], whole.results[key]);
+    }
+    Ok(())
+}
+
+#[test]
+fn shards_with_a_budget_try_distinct_faults_and_merge_to_valid() -> Result<(), CommandError> {
+    let Some(mut project) = new_project() else { return Ok(()) };
+    project.jobs = 2;
+    project.configure(&cluster_file("", RESETS, Format::Junit, &independent_cases(2)));
+    let mut tried = 0;
+    for shard in [1, 2] {
+        let options = format!("{POINTS} --budget 1ns --shard {shard}/2 --out {shard}");
+        tried += project.sweep(None, &options)?.coverage("planned-runs/tried")?;
+    }
+    let merged = project.merge("1 2")?;
+    assert_eq!(merged.verdict, Verdict::Valid, "{}", merged.report);
+    assert!(merged.coverage("batches/alone")? > 0, "{}", merged.report);
+    assert_eq!(merged.coverage("planned-runs/tried")?, tried);
     Ok(())
 }
 

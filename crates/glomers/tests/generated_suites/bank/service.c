@@ -97,6 +97,8 @@ static long forward(Request request) {
         fputs("the pool is closed\n", stderr);
         return UNAVAILABLE;
     }
+    if (error_count >= POOL_SIZE && has("Breaker") && now() < last_error_time + 60)
+        return UNAVAILABLE;
     long result = request.id ? write_to_store(request) : call_store(request);
     if (result >= 0) return result;
     last_error_time = now();

@@ -74,6 +74,11 @@ static void expect(int line, const char *action, long expected) {
     fail(__LINE__, true, text);
 }
 
+static void deposit_with_retry(void) {
+    long id = random_id();
+    if (send_once((Request){"deposit", account, id}) < 0) call(__LINE__, "deposit", id);
+}
+
 static void act(const Case *test) {
     const char *kind = test->kind;
     if (equal(kind, "Deposit")) call(__LINE__, "deposit", random_id());
@@ -83,6 +88,7 @@ static void act(const Case *test) {
     if (equal(kind, "Health")) call(__LINE__, "health", 0);
     if (equal(kind, "Offline")) sleep_ms(15);
     if (equal(kind, "OwnRoute")) call(__LINE__, test->name, random_id());
+    if (equal(kind, "RetriedDeposit")) deposit_with_retry();
     if (equal(kind, "Dependent")) expect(__LINE__, "balance", OPENING_BALANCE + AMOUNT);
 }
 

@@ -69,8 +69,7 @@ fn covers_problem(entry: &Accepted, problem: &Problem) -> bool {
 
 impl SeedResult {
     pub(super) fn tracing(&self) -> Tracing {
-        let is_planned = self.service.as_ref().is_some_and(|service| service.trial.is_some());
-        if is_planned { Tracing::Done } else { Tracing::Unreliable }
+        if self.trial().is_some() { Tracing::Done } else { Tracing::Unreliable }
     }
 
     fn needs(&self, entry: &Accepted) -> bool {

@@ -17,13 +17,15 @@ use glomers_check::Validity;
 
 use self::explained::Explained;
 use self::packing::MAX_EXECUTIONS;
-use self::screening::{NEAREST_FAULTS, Screening, Status, screen};
+use self::screening::{NEAREST_FAULTS, Screening, Status, failed_cases, screen};
+use super::backlog::{Backlog, UnfinishedSeed};
 use super::coverage::{BatchResult, TrialResult};
 use super::seed::{Scope, Seed, effects};
 use super::{Behavior, SeedResult, Verdict};
 use crate::executor::ExecuteError;
 use crate::plan::cases::{CaseResult, Reason};
 use crate::run::CheckedPlan;
+use crate::run::account::Account;
 use crate::search::judge::{EffectScreen, Run};
 use crate::search::trial::Trial;
 use crate::similarity::signature;
@@ -46,11 +48,15 @@ pub(super) struct BatchSeed<'a, T> {
     groups: Vec<Group>,
     boots: Vec<Boot<T>>,
     cleared: BTreeMap<usize, Option<CaseResult>>,
+    /// Those that are not judged yet, each with the cases that have failed in its execution.
+    suspects: BTreeMap<usize, Vec<String>>,
     /// See [`Status::MaybeInterrupted`].
     maybe_interrupted: BTreeMap<usize, Vec<CaseResult>>,
     /// The runs alone that were ever requested, and those that have yet to be taken.
     requested: BTreeSet<(usize, Scope)>,
     due: BTreeSet<(usize, Scope)>,
+    /// The trials that have run alone.
+    judged: BTreeSet<usize>,
     /// The trials that have got an execution of their own, because cases depend on each other.
     separated: BTreeSet<usize>,
     explained: Explained,
@@ -79,9 +85,11 @@ impl<'a, T> BatchSeed<'a, T> {
             trials,
             boots: Vec::new(),
             cleared: BTreeMap::new(),
+            suspects: BTreeMap::new(),
             maybe_interrupted: BTreeMap::new(),
             requested: BTreeSet::new(),
             due: BTreeSet::new(),
+            judged: BTreeSet::new(),
             separated: BTreeSet::new(),
             explained: Explained::default(),
             summary: BatchResult::default(),
@@ -89,7 +97,11 @@ impl<'a, T> BatchSeed<'a, T> {
     }
 
     /// Boots until some trials have to run alone. Returns false if none is left.
-    pub(super) fn advance(&mut self, execute: Execute<'_, T>) -> Result<bool, ExecuteError> {
+    pub(super) fn advance(
+        &mut self,
+        execute: Execute<'_, T>,
+        backlog: &Backlog,
+    ) -> Result<bool, ExecuteError> {
         while self.due.is_empty() {
             if !self.maybe_interrupted.is_empty() {
                 self.test_messages();
@@ -107,9 +119,11 @@ impl<'a, T> BatchSeed<'a, T> {
                     self.request(trial, if is_separated { Scope::Suite } else { Scope::Case });
                 }
             } else {
+                self.record_in(backlog);
                 self.boot(group, execute)?;
             }
         }
+        self.record_in(backlog);
         Ok(!self.due.is_empty())
     }
 
@@ -120,6 +134,33 @@ impl<'a, T> BatchSeed<'a, T> {
 
     pub(super) fn explain(&mut self, alone: &SeedResult) {
         self.explained.add(alone);
+        let Some(&TrialResult { index, .. }) = alone.trial() else {
+            return;
+        };
+        self.judged.insert(index);
+        // Where the times of cases are unknown, the fault may have met another case alone.
+        let is_shared = self.trials[&index].point.iter().any(|point| point.context.is_shared);
+        if is_shared && self.suspects.get(&index).is_some_and(|cases| !accounts_for(alone, cases)) {
+            self.request(index, Scope::Suite);
+        }
+        if !self.due.contains(&(index, Scope::Suite)) {
+            self.suspects.remove(&index);
+        }
+    }
+
+    /// Records what its boots have shown, since the sweep may end before its next run does.
+    pub(super) fn record_in(&self, backlog: &Backlog) {
+        if self.boots.is_empty() {
+            return;
+        }
+        let trials = self.suspects.keys().chain(self.maybe_interrupted.keys());
+        let mut suspects = Vec::from_iter(trials.map(|index| self.trials[index].to_string()));
+        let mut runs = self.boots.iter().map(|boot| &boot.run.conclusion);
+        if suspects.is_empty() && runs.any(|run| self.explained.lacks_any(run)) {
+            suspects.push(format!("a failure in {}", self.seed.variation));
+        }
+        let cleared = SeedResult { behaviour: Behavior::default(), ..self.result_of_cleared() };
+        backlog.update(UnfinishedSeed { seed: self.seed.number, suspects, cleared: Some(cleared) });
     }
 
     fn boot(&mut self, mut group: Group, execute: Execute<'_, T>) -> Result<(), ExecuteError> {
@@ -135,14 +176,16 @@ impl<'a, T> BatchSeed<'a, T> {
         let trials = Vec::from_iter(group.trials.iter().map(|index| self.trials[index]));
         let seed = self.seed.number + self.boots.len() as u64;
         let run = run(CheckedPlan::new(packing::plan(setup, &trials, group.is_per_case, seed))?)?;
-        let by_effect = effects.map(|it| it.suspects(&run.plan, &run.conclusion.facts.account));
-        self.sort(&group, screen(&run.plan, &run.conclusion, &by_effect.unwrap_or_default()));
+        let account = &run.conclusion.facts.account;
+        let by_effect = effects.map(|it| it.suspects(&run.plan, account)).unwrap_or_default();
+        self.sort(&group, screen(&run.plan, &run.conclusion, &by_effect), account);
         self.boots.push(Boot { trials: group.trials, run });
         Ok(())
     }
 
     /// Decides what happens next to each trial of a boot.
-    fn sort(&mut self, group: &Group, Screening { mut statuses, has_lasting_failure }: Screening) {
+    fn sort(&mut self, group: &Group, screening: Screening, account: &Account) {
+        let Screening { mut statuses, has_lasting_failure } = screening;
         let (mut rest, mut entangled, mut has_suspect) = (Vec::new(), Vec::new(), false);
         for (index, &trial) in group.trials.iter().enumerate() {
             match statuses.remove(&index) {
@@ -152,7 +195,7 @@ impl<'a, T> BatchSeed<'a, T> {
                 }
                 Some(Status::Suspect(scope)) => {
                     has_suspect = true;
-                    self.request(trial, scope);
+                    self.suspect(trial, scope, failed_cases(account, index));
                 }
                 Some(Status::Unreachable) => self.request(trial, Scope::Case),
                 Some(Status::Entangled) => entangled.push(trial),
@@ -174,7 +217,7 @@ impl<'a, T> BatchSeed<'a, T> {
             if let Some(outcome) = self.explained.excuse(&failures) {
                 self.cleared.insert(trial, Some(outcome));
             } else if messages.insert(signature(&failures[0].message)) {
-                self.request(trial, Scope::Case);
+                self.suspect(trial, Scope::Case, vec![failures[0].case.clone()]);
             } else {
                 self.maybe_interrupted.insert(trial, failures);
             }
@@ -216,6 +259,14 @@ impl<'a, T> BatchSeed<'a, T> {
         self.groups.extend((!trials.is_empty()).then_some(Group { trials, is_per_case }));
     }
 
+    /// Requests its run alone, unless it has had that run after an earlier boot.
+    fn suspect(&mut self, trial: usize, scope: Scope, failed_cases: Vec<String>) {
+        self.request(trial, scope);
+        if self.due.iter().any(|(due, _)| *due == trial) {
+            self.suspects.insert(trial, failed_cases);
+        }
+    }
+
     fn request(&mut self, trial: usize, scope: Scope) {
         let setup = &self.seed.setup;
         let has_choice = setup.selects_cases
@@ -251,9 +302,9 @@ impl<'a, T> BatchSeed<'a, T> {
     }
 
     /// The result of the faults that have needed no run of their own.
-    fn result_of_cleared(&mut self) -> SeedResult {
+    fn result_of_cleared(&self) -> SeedResult {
         let alone = BTreeSet::from_iter(self.requested.iter().map(|(trial, _)| *trial));
-        self.cleared.retain(|trial, _| !alone.contains(trial));
+        let cleared = self.cleared.iter().filter(|(trial, _)| !alone.contains(trial));
         let (base, first) = (&self.seed.setup.base, &self.boots[0].run);
         let is_excused = |case: &&CaseResult| case.reason != Reason::Passed;
         let describe = |(&index, outcome): (&usize, &Option<CaseResult>)| TrialResult {
@@ -263,15 +314,16 @@ impl<'a, T> BatchSeed<'a, T> {
         };
         let mut service = self.seed.service.clone().unwrap_or_default();
         service.batch = Some(BatchResult {
-            cleared: self.cleared.iter().map(describe).collect(),
+            cleared: cleared.clone().map(describe).collect(),
             boots: self.boots.len(),
-            alone: alone.len(),
+            alone: self.judged.len(),
             own_executions: self.separated.len(),
-            ..take(&mut self.summary)
+            ..self.summary.clone()
         });
         let runs = self.boots.iter().map(|boot| &boot.run.conclusion);
-        let cases = Vec::from_iter(self.cleared.values().flatten().cloned());
-        let cleared = count(self.cleared.len() as u64, "fault");
+        let cases = Vec::from_iter(cleared.clone().filter_map(|(_, outcome)| outcome.clone()));
+        let cleared = cleared.count() as u64;
+        let faults = count(cleared, "fault");
         SeedResult {
             variation: self.seed.variation.clone(),
             strategy: self.seed.strategy_name().to_owned(),
@@ -279,12 +331,12 @@ impl<'a, T> BatchSeed<'a, T> {
             validity: Verdict::Valid,
             failure: None,
             tested_too_little: false,
-            sentence: format!("{cleared} did no harm, and {} ran alone.", alone.len()),
+            sentence: format!("{faults} did no harm, and {} ran alone.", self.judged.len()),
             operations: runs.map(|run| run.counts.invoked).sum(),
             succeeded_under_faults: None,
             behaviour: first.record.0.clone(),
             untested: Untested::of(&first.conclusion.facts.account)
-                .or(self.cleared.is_empty().then_some(Untested::Strategy)),
+                .or((cleared == 0).then_some(Untested::Strategy)),
             omission: None,
             service: Some(service),
             allowed_failures: cases.iter().filter(is_excused).map(CaseResult::outcome).collect(),
@@ -295,6 +347,15 @@ impl<'a, T> BatchSeed<'a, T> {
             faults: Vec::new(),
             ..SeedResult::of_run(self.seed.number, &first.conclusion, false)
         }
+    }
+}
+
+/// Whether a suspect's run alone has had one of the cases that failed in its batch. If none did,
+/// only a finding accounts for the suspicion.
+fn accounts_for(alone: &SeedResult, failed_cases: &[String]) -> bool {
+    match failed_cases {
+        [] => alone.validity != Verdict::Valid,
+        names => alone.cases.iter().any(|result| names.contains(&result.case)),
     }
 }
 

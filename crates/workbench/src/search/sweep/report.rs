@@ -1,5 +1,6 @@
 //! The report on a sweep: its failures in groups, and its verdict.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
 use std::thread;
@@ -8,6 +9,7 @@ use glomers_check::Validity;
 use glomers_check::internal::CompactSort;
 use glomers_protocol::text::{escape, list};
 
+use super::backlog::UnfinishedSeed;
 use super::behavior::Features;
 use super::coverage::PlanCoverage;
 use super::doubts::Doubt;
@@ -31,6 +33,7 @@ const MIN_RUNS_FOR_COVERAGE: u64 = 10;
 #[derive(Debug, Clone, PartialEq)]
 pub struct Report {
     results: Vec<SeedResult>,
+    unfinished: Vec<UnfinishedSeed>,
     groups: Vec<Group>,
     coverage: Coverage,
     goals: Goals,
@@ -55,7 +58,12 @@ pub struct Group {
 
 impl Report {
     /// The report on these results, which are sorted by seed.
-    pub(super) fn new(results: Vec<SeedResult>, features: &Features, goals: Goals) -> Self {
+    pub(super) fn new(
+        results: Vec<SeedResult>,
+        unfinished: Vec<UnfinishedSeed>,
+        features: &Features,
+        goals: Goals,
+    ) -> Self {
         let mut by_failure: BTreeMap<String, Vec<&SeedResult>> = BTreeMap::new();
         for result in &results {
             if let Some(failure) = &result.failure {
@@ -70,7 +78,7 @@ impl Report {
         let last_tenth = results.len() - results.len().div_ceil(10);
         let coverage =
             features.coverage(results.len(), results.get(last_tenth).map_or(0, |run| run.seed));
-        Self { results, groups, coverage, goals, skipped: 0 }
+        Self { results, unfinished, groups, coverage, goals, skipped: 0 }
     }
 
     /// Records that this many planned seeds have no result. Such a sweep is not valid.
@@ -101,7 +109,7 @@ impl Report {
 
     /// The seeds, counted by result.
     pub fn tally(&self) -> Tally {
-        let mut tally = Tally::default().skipped(self.skipped);
+        let mut tally = Tally::default().skipped(self.skipped.max(unjudged(self).count() as u64));
         let is_untested = self.untested().is_some();
         for result in &self.results {
             match result.tested_too_little || is_untested && result.validity == Verdict::Valid {
@@ -128,7 +136,7 @@ impl Report {
     /// The verdict and the counts, in one line. A pass says how much of its plan it covers.
     pub fn summary(&self) -> String {
         let (tally, seeds) = (self.tally(), self.results.len() as u64);
-        let seeds = count(seeds.saturating_add(self.skipped), "seed");
+        let seeds = count(seeds.saturating_add(tally.skipped), "seed");
         let planned = self.plan_coverage().map(|coverage| coverage.counts());
         let counts = match planned.or_else(|| Some(self.episodes()?.counts())) {
             Some((tried, planned @ 1..)) if tally.validity() == Validity::Valid => {
@@ -152,14 +160,11 @@ impl Report {
         let is_invalid = !self.groups.is_empty();
         let validity = self.tally().validity();
         text += &self.undecided();
-        let mut omissions =
-            self.results.iter().filter_map(|run| Some((run.seed, run.omission.as_ref()?)));
-        if let Some((seed, first)) = omissions.next() {
-            let seeds = count(1 + omissions.count() as u64, "seed");
-            let first = escape(first);
-            let _ =
-                writeln!(text, "{seeds} left out a part of the script:\n  seed {seed}: {first}\n");
-        }
+        text.extend(self.remark("left out a part of the script", |run| run.omission.as_ref()));
+        text.extend(self.remark("may not repeat", |run| {
+            // The sentence of an unknown seed already has its limitation.
+            run.unrepeatable.as_ref().filter(|_| run.validity != Verdict::Unknown)
+        }));
         let unmet: Vec<&str> = self.goals.not_seen().collect();
         if !unmet.is_empty() {
             let (unmet_count, all) = (unmet.len(), self.goals.len());
@@ -209,6 +214,14 @@ impl Report {
         text
     }
 
+    /// A paragraph that counts the seeds with a kind of sentence, and quotes the first one.
+    fn remark(&self, claim: &str, sentence: fn(&SeedResult) -> Option<&String>) -> Option<String> {
+        let mut all = self.results.iter().filter_map(|run| Some((run.seed, sentence(run)?)));
+        let (seed, first) = all.next()?;
+        let seeds = count(1 + all.count() as u64, "seed");
+        Some(format!("{seeds} {claim}:\n  seed {seed}: {}\n\n", escape(first)))
+    }
+
     /// Whether the rows of test cases describe all seeds of a group.
     fn has_rows(&self, group: &Group) -> bool {
         self.results.iter().all(|it| it.has_rows() || !group.seeds.contains(&it.seed))
@@ -243,7 +256,12 @@ impl Report {
     /// What a sweep with planned faults has tried.
     #[doc(hidden)]
     pub fn plan_coverage(&self) -> Option<PlanCoverage<'_>> {
-        PlanCoverage::of(self.results.iter().filter_map(|run| run.service.as_ref()))
+        let all = self.results.iter().chain(self.partial_results());
+        PlanCoverage::of(all.filter_map(|run| run.service.as_ref()))
+    }
+
+    fn partial_results(&self) -> impl Iterator<Item = &SeedResult> {
+        self.unfinished.iter().flat_map(|seed| &seed.cleared)
     }
 
     /// Which episodes the sweep has tried, if it has planned any.
@@ -337,6 +355,18 @@ impl Report {
             seed = group.seeds[0]
         );
     }
+}
+
+/// The seeds that a sweep has abandoned with suspects. Each keeps it from being valid.
+pub fn unjudged(report: &Report) -> impl Iterator<Item = &UnfinishedSeed> {
+    report.unfinished.iter().filter(|seed| !seed.suspects.is_empty())
+}
+
+/// The results of a sweep, and then those of the faults that its abandoned batches have cleared.
+pub fn with_partial_results(report: &Report) -> Cow<'_, [SeedResult]> {
+    let mut all = Cow::from(report.results());
+    report.partial_results().for_each(|result| all.to_mut().push(result.clone()));
+    all
 }
 
 /// The doubtful seeds of a sweep in groups, which have no failure.

@@ -50,7 +50,7 @@ pub struct CaseRow {
     pub seeds: Vec<u64>,
     /// The entries that would accept it.
     pub entries: Vec<Accepted>,
-    /// The name of the stored run of its first seed.
+    /// The name of the run of its first seed that is stored.
     pub run: Option<String>,
 }
 

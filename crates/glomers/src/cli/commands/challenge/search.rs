@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use glomers_check::Validity;
 use glomers_protocol::text::count;
 use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::internal::{Campaign, Limits, ProbeError, Subject, probe};
+use glomers_workbench::internal::{Backlog, Campaign, Limits, ProbeError, Subject, probe};
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::sweep::{SeedResult, Verdict};
 use glomers_workbench::verdict::Tally;
@@ -217,7 +217,8 @@ impl Stage {
             if *budget < work { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         };
         let executor = settings.executor(self.jobs);
-        match seeds::sweep(&executor, &settings.program, campaign, seeds.clone(), |_| true, see) {
+        let (program, backlog) = (&settings.program, Backlog::default());
+        match seeds::sweep(&executor, program, campaign, seeds.clone(), &backlog, |_| true, see) {
             Err(ExecuteError::OverBudget) => *budget = 0,
             ended => ended?,
         }

@@ -1,12 +1,17 @@
 //! `--budget`: a sweep that ends after some time, instead of after its last seed.
+//!
+//! No seed starts after that time. The running ones are abandoned as soon as none has a suspect,
+//! and at the latest after a grace period.
 
 use std::ops::Range;
+use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread;
 use std::time::Duration;
 
 use glomers_protocol::text::{count, escape_lines};
 use glomers_workbench::executor::Cancel;
+use glomers_workbench::internal::Backlog;
 
 use crate::cli::terminal::search::rough_time;
 use crate::platform::clock::Stopwatch;
@@ -14,6 +19,8 @@ use crate::text::shell;
 
 /// The end of a range such as `100..`.
 pub(super) const NO_END: u64 = u64::MAX;
+/// How often the grace period checks whether a suspect is left.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The real time that a sweep may take.
 #[derive(Clone, Copy)]
@@ -31,17 +38,31 @@ impl Budget {
         self.limit.saturating_sub(self.stopwatch.elapsed())
     }
 
-    /// Cancels `runs` when the budget is used, unless the deadline is dropped before.
-    pub(super) fn enforce(self, runs: &Cancel) -> Deadline {
-        let (runs, left) = (runs.clone(), self.left());
+    /// Whether the running seeds have to be abandoned. Most suspects are harmless, so without the
+    /// grace period, a correct service would often get no verdict.
+    pub(super) fn is_over(self, backlog: &Backlog) -> bool {
+        self.left().is_zero() && (self.overrun() >= self.limit / 2 || !backlog.has_suspects())
+    }
+
+    pub(super) fn overrun(self) -> Duration {
+        self.stopwatch.elapsed().saturating_sub(self.limit)
+    }
+
+    /// Cancels `runs` when the budget is over, unless the deadline is dropped before.
+    pub(super) fn enforce(self, runs: &Cancel, backlog: &Arc<Backlog>) -> Deadline {
+        let (runs, backlog) = (runs.clone(), Arc::clone(backlog));
         let (timer, dropped) = mpsc::channel();
         // Without this thread, the sweep ends with its first result after the deadline.
         let _ = thread::Builder::new().name("deadline".to_owned()).spawn(move || {
-            if dropped.recv_timeout(left) == Err(RecvTimeoutError::Timeout) {
-                runs.cancel();
+            while !self.is_over(&backlog) {
+                let wait = self.left().max(POLL_INTERVAL);
+                if dropped.recv_timeout(wait) != Err(RecvTimeoutError::Timeout) {
+                    return;
+                }
             }
+            runs.cancel();
         });
-        Deadline { overrun: self.stopwatch.elapsed().saturating_sub(self.limit), _timer: timer }
+        Deadline { overrun: self.overrun(), _timer: timer }
     }
 }
 
@@ -55,7 +76,10 @@ pub(super) struct Deadline {
 /// How a budget has ended a sweep.
 #[derive(Clone, Copy)]
 pub(super) struct Expiry {
+    /// As in [`Deadline`].
     pub(super) overrun: Duration,
+    /// How long after the end of the budget the last seed ended.
+    pub(super) total_overrun: Duration,
     /// Whether the first seed without a result was running.
     pub(super) has_abandoned_seed: bool,
 }
@@ -63,12 +87,13 @@ pub(super) struct Expiry {
 impl Expiry {
     /// `next` is the first seed without a result.
     pub(super) fn describe(self, next: u64) -> String {
-        let mut text = match self.overrun.as_secs() {
-            0 => "The budget is used.\n".to_owned(),
+        let excess = rough_time(self.total_overrun);
+        let mut text = match (self.overrun.as_secs(), self.total_overrun.as_secs()) {
+            (0, 0) => "The budget is used.\n".to_owned(),
+            (0, _) => format!("The budget is used, and the last seeds took {excess} more.\n"),
             _ => format!(
-                "The sweep exceeded its budget by {}, because it always waits for the probe\n\
-                 and for its first seed or finding.\n",
-                rough_time(self.overrun)
+                "The sweep exceeded its budget by {excess}, because it always waits for the probe\n\
+                 and for its first seed or finding.\n"
             ),
         };
         if self.has_abandoned_seed {

@@ -111,6 +111,14 @@ impl Examples {
         Ok(Some(path))
     }
 
+    /// Where the run of a seed is stored, if it is.
+    pub(super) fn directory(&self, seed: u64) -> Option<&Path> {
+        match self.runs.get(&seed)? {
+            Example::Stored(report) => Some(&report.directory),
+            Example::Unstored { .. } => None,
+        }
+    }
+
     /// Passes the best examples to `store_runs`, and then deletes the runs that they replace. An
     /// interrupted sweep keeps its stored runs instead.
     pub(super) fn finish(

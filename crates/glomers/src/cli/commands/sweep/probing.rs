@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use glomers_protocol::text::count;
 use glomers_workbench::executor::{Executor, Nodes};
-use glomers_workbench::internal::{Limits, ProbeError, Subject, probe};
+use glomers_workbench::internal::{Limits, ProbeError, Subject, is_nondeterministic, probe};
 use glomers_workbench::plan::Plan;
 use glomers_workbench::run::RunError;
 use glomers_workbench::run::cluster::Hosting;
@@ -23,26 +23,51 @@ use crate::platform::clock::Stopwatch;
 use crate::platform::signals;
 use crate::store::run_directory::manifest::NodeProgram;
 
+/// The result of a probe.
+#[derive(Default)]
+pub(super) struct Probed {
+    pub(super) subject: Subject,
+    /// Whether two runs of one plan have differed.
+    pub(super) is_nondeterministic: bool,
+    /// The mean real time of its runs, if it has shown their progress.
+    pub(super) mean_run: Option<Duration>,
+}
+
 impl SweepArguments {
-    /// Also returns the mean real time of the probe's runs, if it shows their progress.
     pub(super) fn probe(
         &self,
         plan: &Plan,
         limits: &Limits,
         settings: &Settings,
-    ) -> Result<(Subject, Option<Duration>), ProbeError> {
+    ) -> Result<Probed, ProbeError> {
         if self.quiet || plan.cluster.is_none() {
             let _bar = (!self.quiet)
                 .then(|| Bar::new("sweep", None, "probing for threads, files and requests"));
-            return Ok((probe(plan, limits, &settings.executor(self.jobs))?, None));
+            return self.probe_with(plan, limits, &settings.executor(self.jobs));
+        }
+        if plan.has_test() {
+            output::note("Probing the test, first without faults");
         }
         let progress = SearchProgress::new("sweep", "probe run", None, false);
         let runs = Arc::new(Mutex::new(FinishedRuns { progress, count: 0, time: Duration::ZERO }));
         let nodes = TimedNodes { program: &settings.program, runs };
         let executor = Executor::parallel(&nodes, settings.mode, self.jobs);
-        let subject = probe(plan, limits, &executor.until(signals::cancel()))?;
+        let probed = self.probe_with(plan, limits, &executor.until(signals::cancel()))?;
         let runs = nodes.runs.lock().unwrap_or_else(PoisonError::into_inner);
-        Ok((subject, runs.time.checked_div(runs.count)))
+        Ok(Probed { mean_run: runs.time.checked_div(runs.count), ..probed })
+    }
+
+    fn probe_with(
+        &self,
+        plan: &Plan,
+        limits: &Limits,
+        executor: &Executor<'_>,
+    ) -> Result<Probed, ProbeError> {
+        let subject = probe(plan, limits, executor)?;
+        // For a single seed, the check would be a large part of the time.
+        let is_nondeterministic =
+            self.seeds.end - self.seeds.start > 1 && is_nondeterministic(plan, &subject, executor)?;
+        Ok(Probed { subject, is_nondeterministic, mean_run: None })
     }
 
     /// Prints the size of a service's plan and its estimated time, except for a single seed.

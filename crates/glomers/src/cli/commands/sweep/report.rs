@@ -13,6 +13,10 @@ use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
 use crate::store::sweep_file::shard::Shard;
 
+const NONDETERMINISTIC: &str = "The runs don't repeat: two runs with the same seed differed, so a \
+    failure may not replay. `glomers test --virtual --check-determinism` shows where they \
+    differ.\n\n";
+
 impl SweepArguments {
     /// Stores the examples, and prints the report.
     pub(super) fn report(&self, test: &Test, swept: Swept) -> Result<ExitStatus, CliError> {
@@ -35,7 +39,11 @@ impl SweepArguments {
         let reused = report.results().len() - done as usize;
         let mut summary =
             Summary::of_sweep(&plan.workload, &seeds, &report, campaign.roster(), reused);
+        if test.is_nondeterministic {
+            summary.details.insert_str(0, NONDETERMINISTIC);
+        }
         summary.details.extend(self.seed.is_none().then_some(notes));
+        summary.add_suspects(&report, Some(&settings.argv));
         if self.out.is_none() {
             let grids = campaign.grids();
             summary.store = (!grids.is_empty()).then(|| settings.store.clone());
@@ -47,6 +55,8 @@ impl SweepArguments {
             examples.finish(&settings.store, |runs| {
                 summary.store_runs(runs, |it| it.store(settings, acceptance), self.format)
             })?;
+        } else {
+            summary.link_stored_runs(&examples);
         }
         match &plan.cluster {
             Some(_) if self.shard.is_some() => summary.withhold_rows(&settings.store),

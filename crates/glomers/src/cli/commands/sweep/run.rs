@@ -6,10 +6,11 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::ops::{ControlFlow, Range};
+use std::sync::Arc;
 
 use glomers_protocol::text::escape;
 use glomers_workbench::executor::Cancel;
-use glomers_workbench::internal::{Acceptance, Campaign};
+use glomers_workbench::internal::{Acceptance, Backlog, Campaign};
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::sweep::{Results, SeedResult, Verdict};
 use glomers_workbench::verdict::Failure;
@@ -40,6 +41,8 @@ pub(super) struct Test {
     /// For the file of `--out`.
     pub(super) identity: Option<TestIdentity>,
     pub(super) shard: Shard,
+    /// Whether two runs of one plan have differed in the probe.
+    pub(super) is_nondeterministic: bool,
 }
 
 /// The seeds that have run.
@@ -84,6 +87,10 @@ impl SweepArguments {
         let (file, results) = self.open_file(test)?;
         let missing = results.missing(self.seeds.clone());
         let total = budget.is_none().then(|| shard.count_in(&missing));
+        let first_seed = shard.seeds_in(&missing).next();
+        let backlog = Arc::new(Backlog::new(&results, move |seed| {
+            first_seed == Some(seed) || budget.is_none_or(|budget| !budget.left().is_zero())
+        }));
         let mut collector = Collector {
             arguments: self,
             test,
@@ -93,8 +100,8 @@ impl SweepArguments {
             counts: Counts::default(),
             announced: BTreeSet::new(),
             failed_starts: plan.host_kind().has_servers().then_some(0),
-            first_seed: shard.seeds_in(&missing).next(),
-            latest_seed: 0,
+            first_seed,
+            backlog: Arc::clone(&backlog),
             budget,
             deadline: None,
             runs: signals::cancel().child(),
@@ -112,7 +119,8 @@ impl SweepArguments {
             // Creating the store during a run would change the modification time of the project's
             // directory, which Python's imports react to.
             let is_store_new = fs::create_dir(&settings.store).is_ok();
-            let ended = seeds::sweep(&executor, &settings.program, campaign, seeds, is_wanted, see);
+            let program = &settings.program;
+            let ended = seeds::sweep(&executor, program, campaign, seeds, &backlog, is_wanted, see);
             if is_store_new && self.shard.is_none() {
                 // This fails unless it is still empty.
                 let _ = fs::remove_dir(&settings.store);
@@ -148,8 +156,7 @@ struct Collector<'a> {
     /// Counts the seeds of a cluster until one of them reaches its first operation.
     failed_starts: Option<u32>,
     first_seed: Option<u64>,
-    /// The seed of the latest result.
-    latest_seed: u64,
+    backlog: Arc<Backlog>,
     budget: Option<Budget>,
     /// Set after the first seed or finding, so that repeated short budgets make progress.
     deadline: Option<Deadline>,
@@ -168,7 +175,6 @@ impl Collector<'_> {
     fn see(&mut self, mut unfiltered: SeedResult, run: Option<UnstoredRun>) -> ControlFlow<()> {
         let result = self.test.acceptance.filter(&unfiltered);
         let is_new = !self.swept.results.missing(result.seed..result.seed + 1).is_empty();
-        self.latest_seed = result.seed;
         self.swept.results.add(&mut unfiltered);
         if let Ok(Some(file)) = &mut self.file
             && let Err(error) = file.add(&unfiltered)
@@ -180,14 +186,14 @@ impl Collector<'_> {
             let has_progress =
                 self.first_seed == Some(result.seed) || Examples::is_finding(&result);
             if has_progress && self.deadline.is_none() {
-                self.deadline = self.budget.map(|budget| budget.enforce(&self.runs));
+                self.deadline = self.budget.map(|budget| budget.enforce(&self.runs, &self.backlog));
             }
             let has_accepted_case = result.cases != unfiltered.cases;
             let run = run.map(|run| Example::Unstored { run: Box::new(run), has_accepted_case });
             self.add_example(&result, run);
         }
         let is_over = self.file.is_err()
-            || self.expired_deadline().is_some()
+            || (self.deadline.is_some() && self.budget.is_some_and(|it| it.is_over(&self.backlog)))
             || (self.counts.invalid > 0 && self.arguments.stop_at_first)
             || self.failed_starts == Some(MAX_FAILED_STARTS);
         if is_over { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
@@ -229,18 +235,24 @@ impl Collector<'_> {
         }
     }
 
-    fn expired_deadline(&self) -> Option<&Deadline> {
-        self.deadline.as_ref().filter(|_| self.budget.is_some_and(|it| it.left().is_zero()))
+    fn expiry(&self, has_abandoned_seed: bool) -> Option<Expiry> {
+        let total_overrun = self.budget.filter(|budget| budget.left().is_zero())?.overrun();
+        Some(Expiry { overrun: self.deadline.as_ref()?.overrun, total_overrun, has_abandoned_seed })
     }
 
-    fn finish(self, is_canceled: bool) -> Result<Swept, CliError> {
-        let expiry = self.expired_deadline().map(|&Deadline { overrun, .. }| {
-            let earlier = self.swept.results.missing(self.arguments.seeds.start..self.latest_seed);
-            let is_within_batch = self.test.shard.count_in(&earlier) > 0;
-            Expiry { overrun, has_abandoned_seed: is_canceled || is_within_batch }
-        });
-        if let Some(file) = self.file?.filter(|_| !signals::cancel().is_canceled()) {
-            file.finish()?;
+    fn finish(mut self, is_canceled: bool) -> Result<Swept, CliError> {
+        // Any other sweep that ends early is not valid, and its report must not depend on timing.
+        let is_timed = self.budget.is_some() || signals::cancel().is_canceled();
+        let abandoned = if is_timed { self.backlog.take() } else { Vec::new() };
+        let expiry = self.expiry(is_canceled || !abandoned.is_empty());
+        if let Some(mut file) = self.file? {
+            abandoned.iter().try_for_each(|seed| file.add_abandoned(seed))?;
+            if !signals::cancel().is_canceled() {
+                file.finish()?;
+            }
+        }
+        for seed in abandoned {
+            seed.add_to(&mut self.swept.results);
         }
         if self.failed_starts == Some(MAX_FAILED_STARTS) {
             output::note(&format!(

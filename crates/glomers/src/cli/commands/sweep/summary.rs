@@ -7,13 +7,15 @@ use std::path::{Path, PathBuf};
 
 use glomers_check::{Validity, Value};
 use glomers_workbench::internal::{
-    CaseRow, CaseTable, CaseTally, Doubt, Effects, Grid, Roster, doubts,
+    CaseRow, CaseTable, CaseTally, Doubt, Effects, Grid, Roster, doubts, unjudged,
+    with_partial_results,
 };
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::exhaustive::Orders;
 use glomers_workbench::search::sweep::{Report, Verdict};
 
-use super::examples::Example;
+use super::examples::{Example, Examples};
+use super::suspects::Suspects;
 use crate::cli::args::store::DEFAULT_STORE;
 use crate::cli::error::CliError;
 use crate::cli::terminal::bar::Bar;
@@ -118,7 +120,7 @@ impl<'a> Summary<'a> {
         if !details.is_empty() && !details.ends_with("\n\n") {
             details.push('\n');
         }
-        let cases = CaseTable::new(&roster, report.results());
+        let cases = CaseTable::new(&roster, &with_partial_results(report));
         details.extend(cases.describe_totals());
         Self {
             workload,
@@ -181,7 +183,23 @@ impl<'a> Summary<'a> {
             group.details = group.seeds.iter().filter_map(details).collect();
         }
         self.grids = grids;
-        self.grids.iter_mut().for_each(|grid| grid.fill(report.results()));
+        let results = with_partial_results(report);
+        self.grids.iter_mut().for_each(|grid| grid.fill(&results));
+    }
+
+    /// Adds the suspects that have no verdict. `argv` is as for [`add_page`](Self::add_page).
+    pub(crate) fn add_suspects(&mut self, report: &Report, argv: Option<&[String]>) {
+        let all = Vec::from_iter(unjudged(report).map(|seed| Suspects::new(seed, argv)));
+        self.details.extend(all.iter().map(Suspects::describe));
+        let value = Value::Vector(all.iter().map(Suspects::to_value).collect());
+        self.of_test.extend((!all.is_empty()).then_some(("unjudged", value)));
+    }
+
+    /// Gives each row the best of its runs that were stored when they were found.
+    pub(super) fn link_stored_runs(&mut self, examples: &Examples) {
+        for row in &mut self.cases.rows {
+            row.run = row.seeds.iter().find_map(|seed| relations::name(examples.directory(*seed)?));
+        }
     }
 
     /// Stores the runs of these seeds. The store's latest run is then a failure, or else the first

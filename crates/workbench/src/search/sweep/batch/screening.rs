@@ -79,6 +79,13 @@ pub(super) fn screen(
     Screening { statuses, has_lasting_failure }
 }
 
+/// The cases with a failure that counts, in the executions that have had this fault.
+pub(super) fn failed_cases(Account { batch, test, .. }: &Account, fault: usize) -> Vec<String> {
+    let own = batch.attempts.iter().filter(|attempt| attempt.fault == fault);
+    let cases = own.flat_map(|attempt| test.cases_of(attempt.execution));
+    cases.filter(|case| counted(case).next().is_some()).map(|case| case.name.clone()).collect()
+}
+
 fn counted(case: &CaseRun) -> impl Iterator<Item = &CaseFailure> {
     case.failures.iter().filter(|failure| failure.result.counts())
 }

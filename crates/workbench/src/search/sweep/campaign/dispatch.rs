@@ -6,13 +6,16 @@ use std::iter;
 use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use glomers_check::Validity;
+
 use super::Campaign;
 use crate::executor::{ExecuteError, Executor, Job};
 use crate::run::CheckedPlan;
 use crate::search::judge::Run;
+use crate::search::sweep::backlog::{Backlog, UnfinishedSeed};
 use crate::search::sweep::batch::BatchSeed;
 use crate::search::sweep::seed::Seed;
-use crate::search::sweep::{Behavior, SeedResult};
+use crate::search::sweep::{Behavior, SeedResult, Verdict};
 use crate::verdict::Conclusion;
 
 /// Runs the job of a seed.
@@ -36,9 +39,12 @@ pub trait Recorder: Sync {
 
     /// Whether the run behind a result is worth keeping.
     fn wants(&self, result: &SeedResult) -> bool;
+
+    /// Where the sweep keeps its unfinished seeds.
+    fn backlog(&self) -> &Backlog;
 }
 
-struct NoRecorder;
+struct NoRecorder(Backlog);
 
 /// A result, and its run if the recorder wants it.
 type Decided<T> = Box<(SeedResult, Option<Box<Run<T>>>)>;
@@ -63,7 +69,8 @@ impl Campaign {
         seeds: impl IntoIterator<Item = u64>,
         mut see: impl FnMut(SeedResult) -> ControlFlow<()>,
     ) -> Result<(), ExecuteError> {
-        self.run_recorded(executor, &mut seeds.into_iter(), &NoRecorder, &mut |it, _| see(it))
+        let recorder = NoRecorder(Backlog::default());
+        self.run_recorded(executor, &mut seeds.into_iter(), &recorder, &mut |it, _| see(it))
     }
 
     /// The same, but `see` also gets the runs that the recorder wants.
@@ -77,24 +84,31 @@ impl Campaign {
         recorder: &R,
         see: &mut dyn FnMut(SeedResult, Option<Run<R::Record>>) -> ControlFlow<()>,
     ) -> Result<(), ExecuteError> {
-        let mut see = |decided: Decided<R::Record>| see(decided.0, decided.1.map(|run| *run));
+        let backlog = recorder.backlog();
+        let mut see = |decided: Decided<R::Record>| {
+            backlog.remove(decided.0.seed);
+            see(decided.0, decided.1.map(|run| *run))
+        };
+        let mut seeds = seeds.take_while(|seed| backlog.admits(*seed));
         let (mut postponed, mut suspects) = (VecDeque::new(), BTreeSet::new());
         loop {
-            let mut new = seeds.filter(|seed| !suspects.contains(seed));
+            let mut new = seeds.by_ref().filter(|seed| !suspects.contains(seed));
             let batch =
                 self.run_until_suspects(executor, &mut postponed, &mut new, recorder, &mut see)?;
             let Some(mut batch) = batch else { return Ok(()) };
             let due = batch.take_due().into_iter().map(|(trial, scope)| self.seed_of(trial, scope));
             let mut flow = ControlFlow::Continue(());
-            let judge = |seed, executor: &Executor<'_>| self.decide(seed, recorder, executor);
-            executor.for_each(due, judge, |decided| {
+            let judge =
+                |seed, executor: &Executor<'_>| self.judge_suspect(seed, recorder, executor);
+            let ended = executor.for_each(due, judge, |decided| {
                 suspects.insert(decided.0.seed);
                 batch.explain(&decided.0);
                 flow = see(decided);
                 flow
-            })?;
-            if flow.is_break() {
-                return Ok(());
+            });
+            if ended.is_err() || flow.is_break() {
+                batch.record_in(backlog);
+                return ended;
             }
             postponed.retain(|task| task.single_seed().is_none_or(|it| !suspects.contains(&it)));
             postponed.push_front(Task::Batch(batch));
@@ -113,13 +127,17 @@ impl Campaign {
         see: &mut dyn FnMut(Decided<R::Record>) -> ControlFlow<()>,
     ) -> Result<Option<Box<BatchSeed<'a, R::Record>>>, ExecuteError> {
         let (mut first, mut later, is_paused) = (None, Vec::new(), AtomicBool::new(false));
-        let tasks = iter::from_fn(|| match is_paused.load(Ordering::Relaxed) {
+        // Further batches would only add to the suspects that a budget has to wait for.
+        let has_suspects = AtomicBool::new(false);
+        let tasks = iter::from_fn(|| match has_suspects.load(Ordering::Relaxed) {
             true => None,
             false => postponed.pop_front().or_else(|| seeds.next().map(Task::New)),
         });
         let work = |task, executor: &Executor<'_>| match is_paused.load(Ordering::Relaxed) {
             true => Ok(task),
-            false => self.advance(task, recorder, executor),
+            false => self.advance(task, recorder, executor).inspect(|task| {
+                has_suspects.fetch_or(matches!(task, Task::Batch(_)), Ordering::Relaxed);
+            }),
         };
         executor.for_each(tasks, work, |task| {
             match task {
@@ -143,14 +161,14 @@ impl Campaign {
         executor: &Executor<'_>,
     ) -> Result<Task<'a, R::Record>, ExecuteError> {
         match task {
-            Task::New(seed) => match self.batch(seed)? {
+            Task::New(seed) if recorder.backlog().admits(seed) => match self.batch(seed)? {
                 Some(batch) => self.advance(Task::Batch(Box::new(batch)), recorder, executor),
                 None => self.decide(seed, recorder, executor).map(Task::Done),
             },
             // The constant keeps batches out of the playground's download.
             Task::Batch(mut batch) if glomers_world::HAS_SUPERVISOR => {
                 let execute = |seed| execute(seed, recorder, executor);
-                if batch.advance(&execute)? {
+                if batch.advance(&execute, recorder.backlog())? {
                     return Ok(Task::Batch(batch));
                 }
                 let (result, run) = batch.finish(&execute)?;
@@ -160,13 +178,49 @@ impl Campaign {
         }
     }
 
-    fn decide<R: Recorder>(
+    fn judge_suspect<R: Recorder>(
         &self,
         seed: u64,
         recorder: &R,
         executor: &Executor<'_>,
     ) -> Result<Decided<R::Record>, ExecuteError> {
+        if let Some(result) = recorder.backlog().earlier_result(seed) {
+            return Ok(decided(result.clone(), None, recorder));
+        }
         let (result, run) = self.seed(seed)?.decide(|seed| execute(seed, recorder, executor))?;
+        Ok(decided(result, Some(run), recorder))
+    }
+
+    /// Runs a seed that belongs to no batch. That of a service is its own suspect once a run fails.
+    fn decide<R: Recorder>(
+        &self,
+        number: u64,
+        recorder: &R,
+        executor: &Executor<'_>,
+    ) -> Result<Decided<R::Record>, ExecuteError> {
+        let (seed, backlog) = (self.seed(number)?, recorder.backlog());
+        let description = seed.plan.has_test().then(|| match seed.variation.as_str() {
+            "" => "a failed run".to_owned(),
+            variation => format!("a failed run: {variation}"),
+        });
+        let suspect = || {
+            if let Some(description) = &description {
+                let suspects = vec![description.clone()];
+                backlog.update(UnfinishedSeed { seed: number, suspects, cleared: None });
+            }
+        };
+        let (result, run) = seed.decide(|seed| {
+            let run = execute(seed, recorder, executor)?;
+            if run.conclusion.validity != Validity::Valid {
+                suspect();
+            }
+            Ok(run)
+        })?;
+        // The result may have to wait for an earlier seed.
+        match result.validity {
+            Verdict::Valid => backlog.remove(number),
+            Verdict::Invalid | Verdict::Unknown => suspect(),
+        }
         Ok(decided(result, Some(run), recorder))
     }
 }
@@ -219,5 +273,9 @@ impl Recorder for NoRecorder {
 
     fn wants(&self, _: &SeedResult) -> bool {
         false
+    }
+
+    fn backlog(&self) -> &Backlog {
+        &self.0
     }
 }
