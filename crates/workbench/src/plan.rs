@@ -6,7 +6,7 @@
 //! - [`settings`]: the options that belong to a workload or a fault;
 //! - [`expectation`]: limits for the metrics of a run;
 //! - [`span`]: durations as text; [`Date`]: when a run begins;
-//! - [`document`]: TOML input files and their errors;
+//! - [`document`]: TOML input files and their errors; `project`: the files around a test;
 //! - [`ClusterFile`]: real servers and their client; [`HostKind`]: what the hosts run.
 
 pub(crate) mod batch;
@@ -19,6 +19,7 @@ pub mod expectation;
 mod fault_script;
 pub(crate) mod hosts;
 mod operations;
+pub(crate) mod project;
 mod revision;
 mod schedule;
 pub(crate) mod service;

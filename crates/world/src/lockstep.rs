@@ -7,15 +7,19 @@ use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 use std::{env, io, mem};
 
-use glomers_lockstep::internal::folders::Folders;
+use glomers_lockstep::internal::call_log::LogsCalls;
+use glomers_lockstep::internal::folders::{Checkout, Folders};
+use glomers_lockstep::internal::host::{Features, Hosting};
 use glomers_lockstep::internal::neighbors::Neighbors;
-use glomers_lockstep::internal::refined;
 use glomers_lockstep::internal::stalls::Stalling;
+use glomers_lockstep::internal::{refined, with_call_log};
 use glomers_lockstep::net::Network;
 use glomers_lockstep::{Activity, Impact, Notice, Output, Process, Program, StartError, StepError};
 use glomers_node::sans_io::Report;
 use glomers_node::{CrashLoss, NodeId, Time};
 
+use crate::call_log::CallLog;
+use crate::idle_meter::IdleMeter;
 use crate::machine::{self, MachineModel};
 use crate::model_limit::{Deviation, ModelLimit};
 use crate::node_files::{ASSERTION_FILE, ASSERTION_VARIABLE, AssertionFile, VirtualLog};
@@ -51,11 +55,6 @@ const NODE_CERTIFICATES: &str = "NODE_EXTRA_CA_CERTS";
 const STARTS_PER_THREADED_GO: u64 = 16;
 /// How many bytes beyond the longest line a program may print without waiting.
 const OUTPUT_BEYOND_LINE_BYTES: usize = 1 << 20;
-/// An idle program that wakes up more often than this per second is polling, which slows the run.
-const MAX_WAKEUPS_PER_S: u64 = 2_000;
-/// A program counts as idle this long after its last input. Before that, runtimes such as Go's wake
-/// up often by themselves, which is not the node's fault.
-const HANDLED_AFTER: Duration = Duration::from_millis(10);
 
 /// A program in lock step with the virtual clock.
 #[derive(Debug)]
@@ -72,6 +71,7 @@ struct Lockstep {
     start_ns: u64,
     cpu_limit: Duration,
     log: VirtualLog,
+    call_log: Option<CallLog>,
     purpose: Purpose,
     secrets: Secrets,
     /// After a step, `stderr` holds everything that the program logged in it.
@@ -80,38 +80,6 @@ struct Lockstep {
     taken_notices: usize,
     /// `None` for a program on the simulated network, whose input does not all come from stdin.
     idle: Option<IdleMeter>,
-}
-
-/// Counts how often a program wakes up while idle.
-#[derive(Debug, Default)]
-struct IdleMeter {
-    /// When it was last given input, and when it was last stepped.
-    last_input: Time,
-    stepped: Time,
-    /// Its total number of wake-ups at the last step.
-    wakeups: u64,
-    /// The idle time since the rate was last computed, and the wake-ups in that time.
-    lasted: Duration,
-    wakeups_in_it: u64,
-}
-
-impl IdleMeter {
-    /// Records a step. Returns the wake-ups per second if they exceed the limit.
-    fn observe(&mut self, now: Time, has_input: bool, wakeups: u64) -> Option<u64> {
-        if has_input {
-            self.last_input = now;
-        } else if now.since(self.last_input) > HANDLED_AFTER {
-            self.lasted += now.since(self.stepped.max(self.last_input + HANDLED_AFTER));
-            self.wakeups_in_it += wakeups - self.wakeups;
-        }
-        (self.stepped, self.wakeups) = (now, wakeups);
-        if self.lasted < Duration::from_secs(1) {
-            return None;
-        }
-        let per_s = (self.wakeups_in_it as f64 / self.lasted.as_secs_f64()) as u64;
-        (self.lasted, self.wakeups_in_it) = (Duration::ZERO, 0);
-        Some(per_s).filter(|per_s| *per_s > MAX_WAKEUPS_PER_S)
-    }
 }
 
 /// What a program is in its run.
@@ -134,6 +102,8 @@ pub struct Surroundings {
     /// Whether they are [`refined`], and their output is masked. An older recording would
     /// take another course.
     pub is_refined: bool,
+    /// Their further behavior that an older recording lacks.
+    pub features: Features,
     /// `None` if later runs are meant to see the files that they change.
     pub neighbors: Option<Neighbors>,
     /// The credentials in their environment.
@@ -142,6 +112,10 @@ pub struct Surroundings {
     pub aliases: Vec<(String, Ipv4Addr)>,
     /// It is added to the seed of each program.
     pub seed_offset: u64,
+    /// Where their system calls are logged, if anywhere.
+    pub call_log: Option<CallLog>,
+    /// The project, if its files have virtual times.
+    pub checkout: Option<Checkout>,
 }
 
 /// How a program is started.
@@ -178,8 +152,16 @@ pub(crate) fn start_in_lockstep(
         seed, node_seed, kill_loss, starts_at, clock_offset_ns, limits, interrupt, ..
     } = *launch;
     let Prepared { program: path, log, assertions } = prepare(node, spec, limits)?;
-    let Surroundings { is_refined, neighbors, secrets, aliases, seed_offset } =
-        launch.surroundings.clone();
+    let Surroundings {
+        is_refined,
+        features,
+        neighbors,
+        secrets,
+        aliases,
+        checkout,
+        seed_offset,
+        call_log,
+    } = launch.surroundings.clone();
     let is_private = launch.machine.is_private();
     // Without the shim's processes, a program gets other ids and random numbers, so the shared
     // machine keeps them. A host's own variables may select another interpreter.
@@ -201,7 +183,7 @@ pub(crate) fn start_in_lockstep(
         defaults,
         &spec.directory,
         launch.machine,
-        Folders { neighbors, ..folders.clone() },
+        Folders { neighbors, checkout, ..folders.clone() },
         keeps_synced,
     )
     .arguments(&spec.arguments)
@@ -251,7 +233,11 @@ pub(crate) fn start_in_lockstep(
     if let Some(interrupt) = interrupt {
         program = program.interrupt(interrupt);
     }
+    // A node that runs for seconds is usually stuck, but a server may be generating a key.
+    let allows_long_computations = launch.purpose != Purpose::Node;
+    let program = Features { allows_long_computations, ..features }.apply_to(program);
     let program = if is_refined { refined(program) } else { program };
+    let program = if call_log.is_some() { with_call_log(program) } else { program };
     let process = Process::start(&program).map_err(|source| match source {
         StartError::Exec { error, .. } => explain(node, &path, &spec.directory, error),
         source => SpawnError::Lockstep { node: node.clone(), source: Box::new(source) },
@@ -266,15 +252,12 @@ pub(crate) fn start_in_lockstep(
         start_ns,
         cpu_limit: limits.cpu_time,
         log: VirtualLog::of(log, spec.log_file.clone()),
+        call_log,
         purpose: launch.purpose,
         secrets: if is_refined { secrets } else { Secrets::default() },
         output: Output::default(),
         taken_notices: 0,
-        idle: launch.network.is_none().then(|| IdleMeter {
-            last_input: starts_at,
-            stepped: starts_at,
-            ..IdleMeter::default()
-        }),
+        idle: launch.network.is_none().then(|| IdleMeter::since(starts_at)),
     }))
 }
 
@@ -363,6 +346,9 @@ impl SteppedProgram for Lockstep {
         self.output.clear();
         mem::swap(&mut self.output.stdout, stdout);
         let result = self.process.step(self.own_time_ns(now), input, &mut self.output);
+        if let Some(log) = &self.call_log {
+            log.add(now, &self.node, &self.process.take_calls(), &self.secrets);
+        }
         self.secrets.mask(&mut self.output.stdout);
         self.secrets.mask(&mut self.output.stderr);
         mem::swap(&mut self.output.stdout, stdout);
@@ -407,7 +393,8 @@ impl SteppedProgram for Lockstep {
     }
 
     fn has_network_news(&self) -> Option<bool> {
-        self.process.is_networked().then(|| self.process.has_news())
+        let is_reachable = self.process.is_networked() || self.process.watches_volumes();
+        is_reachable.then(|| self.process.has_news())
     }
 
     fn has_synced(&self) -> bool {
@@ -471,29 +458,5 @@ impl SteppedProgram for Lockstep {
 
     fn last_error(&self) -> Vec<String> {
         self.log.last_error()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The reported wake-up rate of a program that wakes every `pause_us` for three seconds and
-    /// gets input every `input_ms`.
-    fn noticed(pause_us: u64, input_ms: u64) -> Option<u64> {
-        let mut quiet = IdleMeter::default();
-        (1..3_000_000 / pause_us).find_map(|wakeups| {
-            let now = Time::ZERO + Duration::from_micros(wakeups * pause_us);
-            let has_input = (wakeups * pause_us) % (input_ms * 1_000) < pause_us;
-            quiet.observe(now, has_input, wakeups)
-        })
-    }
-
-    #[test]
-    fn only_frequent_idle_wakeups_count_as_polling() {
-        let per_s = noticed(100, 5_000).expect("a wake-up every 100 µs is polling");
-        assert!((9_900..=10_000).contains(&per_s), "{per_s}");
-        assert_eq!(noticed(1_000, 5_000), None);
-        assert_eq!(noticed(100, 8), None, "it may be busy with its input");
     }
 }

@@ -12,6 +12,8 @@ pub const ROOT: &str = "root";
 pub const TMP: &str = "tmp";
 /// The entry that holds the numbers and times of its files, by their real paths.
 pub const INODES: &str = "inodes";
+/// The entry that marks the root of a repository.
+pub const REPOSITORY: &str = ".git";
 
 /// The folders of one machine.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -24,6 +26,18 @@ pub struct Folders {
     pub role: String,
     /// The machines of its run. `None` if later runs are meant to see the files that it changes.
     pub neighbors: Option<Neighbors>,
+    /// It applies only with [`SystemFolders::copies_all`]. Otherwise a cache that is keyed by a
+    /// virtual time could outlast the run, and hide a later edit.
+    pub checkout: Option<Checkout>,
+}
+
+/// A project whose files have virtual times.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Checkout {
+    /// Its directory, without links.
+    pub root: PathBuf,
+    /// When it appears to have been checked out.
+    pub unix_time_ns: u64,
 }
 
 /// The system's folders, as a machine's own. A file is copied when the program first changes it.

@@ -93,6 +93,15 @@ impl Behavior {
     pub(crate) const SHORT_LIVED_KAFKA_KEYS: Self = Self::since(6);
     /// The launcher reports the cases of a test program, which is judged case by case.
     pub(crate) const TEST_CASES: Self = Self::since(6);
+
+    /// Each read of the time-stamp counter advances it.
+    pub(crate) const TICKING_COUNTER: Self = Self::since(7);
+    /// A Java thread waits while its hot code is compiled.
+    pub(crate) const AWAITED_JAVA_COMPILER: Self = Self::since(7);
+    /// A wait on a volume ends when another host acts.
+    pub(crate) const WATCHED_VOLUMES: Self = Self::since(7);
+    /// On a cluster's hosts, the project's files have virtual times.
+    pub(crate) const VIRTUAL_CHECKOUT_TIME: Self = Self::since(7);
     /// The launcher of servers with a client always listens for a clean stop, so that a replay
     /// without one is the same run.
     pub(crate) const STOPPABLE_SERVERS: Self = Self::since(7);

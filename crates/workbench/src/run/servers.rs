@@ -24,7 +24,7 @@ pub(crate) mod command;
 pub(crate) mod exit;
 pub(crate) mod folders;
 mod logs;
-mod preparation;
+pub(crate) mod preparation;
 mod readiness;
 
 use std::net::Ipv4Addr;

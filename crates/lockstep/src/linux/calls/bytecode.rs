@@ -23,7 +23,8 @@ pub(super) fn interpreter(tree: &Tree, request: &Request) -> Option<PathBuf> {
     program.file_name()?.as_encoded_bytes().starts_with(b"python").then_some(program)
 }
 
-/// The content for a file that the program opens for reading, if that is missing or stale bytecode.
+/// The content for a file that the program opens for reading, if that is bytecode that is missing
+/// or that Python would reject.
 pub(super) fn provide(
     tree: &mut Tree,
     request: &Request,
@@ -37,9 +38,17 @@ pub(super) fn provide(
         let is_hidden = machine.copies_all && !machine.paths.is_own(&file.real);
         return if is_hidden { Err(Errno::ENOENT.into()) } else { Ok(None) };
     }
-    let Some((source, stamp)) = find_source(tree, request, &module) else { return Ok(None) };
-    if bytecode::is_current(as_path(&file.real), stamp) {
-        return Ok(None);
+    let Some((source, status)) = find_source(tree, request, &module) else { return Ok(None) };
+    let machine = tree.private_machine();
+    let own_time = machine.inodes.get(key_of(&status)).map(|inode| inode.modified);
+    let stamp = stamp_of(&status, own_time.or_else(|| machine.project_time(&source.real, &status)));
+    // An edit does not change the seconds of a virtual time. So only the real time can show that
+    // bytecode from outside the run is current.
+    let expected =
+        if machine.paths.is_own(&file.real) { stamp } else { stamp_of(&status, own_time) };
+    let path = as_path(&file.real);
+    if bytecode::is_current(path, expected) {
+        return Ok(if expected == stamp { None } else { bytecode::restamped(path, stamp) });
     }
     let Ok(text) = fs::read(as_path(&source.real)) else { return Ok(None) };
     let has_traps = tree.program.has_virtual_counter;
@@ -57,14 +66,18 @@ fn find_source(
     tree: &mut Tree,
     request: &Request,
     module: &Module<'_>,
-) -> Option<(Resolved, Stamp)> {
+) -> Option<(Resolved, fs::Metadata)> {
     module.sources().into_iter().find_map(|path| {
         let path = path.as_os_str().as_encoded_bytes();
         let found =
             lookup::resolve(tree, request, libc::AT_FDCWD, path, Intent::Read.into()).ok()??;
         let file = as_path(&found.real).metadata().ok().filter(fs::Metadata::is_file)?;
-        let own = tree.private_machine().inodes.get(key_of(&file));
-        let modified_s = own.map_or(file.mtime(), |it| (it.modified / 1_000_000_000) as i64);
-        Some((found, [modified_s as u32, file.len() as u32]))
+        Some((found, file))
     })
+}
+
+/// The stamp of a source, with its virtual time if it has one.
+fn stamp_of(source: &fs::Metadata, modified_ns: Option<i128>) -> Stamp {
+    let modified_s = modified_ns.map_or(source.mtime(), |ns| (ns / 1_000_000_000) as i64);
+    [modified_s as u32, source.len() as u32]
 }

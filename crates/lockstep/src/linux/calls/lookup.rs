@@ -179,6 +179,12 @@ fn resolve_from(
     } else if !is_own {
         machine.outside.look(&found.visible);
     }
+    if machine.is_in_project(&found.real) {
+        machine.may_have_own_descriptors = true;
+        if path.starts_with(b"/") && !machine.is_in_project(path) {
+            machine.paths.note_shared_link();
+        }
+    }
     Ok(found)
 }
 
@@ -189,7 +195,8 @@ fn record_copy(tree: &mut Tree, copy: &Copy, intent: Intent) {
     if copy.is_temporary {
         machine.inodes.create(copy.key, Some(Volume::Disk), now_ns);
     } else {
-        machine.inodes.adopt(copy.key, &copy.original);
+        let time = machine.project_time(&copy.visible, &copy.original);
+        machine.inodes.adopt(copy.key, &copy.original, time);
     }
     if copy.original.is_file() && intent.changes_in_place() && is_in_use(&tree.tasks, copy) {
         let how = format!(

@@ -9,7 +9,7 @@ use nix::sys::stat::makedev;
 use super::lookup::{PathArgument, locate};
 use crate::linux::kernel::procfs;
 use crate::linux::models::machine::PrivateMachine;
-use crate::linux::models::machine::inodes::{Volume, timespec};
+use crate::linux::models::machine::inodes::{Volume, nanoseconds, timespec};
 use crate::linux::models::machine::paths::{Intent, PROCESSES, below};
 use crate::linux::models::machine::statistics::{DISK_BYTES, FREE_DISK_BYTES};
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
@@ -25,16 +25,39 @@ pub(super) fn stat(
     buffer: usize,
 ) -> Outcome {
     let found = locate(tree, request, argument, Intent::Read)?;
-    let finish = Action::finish_with(request.argument(buffer));
-    let machine = tree.private_machine();
+    let (machine, descriptor) = (tree.private_machine(), argument.descriptor(request));
+    let in_project = match &found {
+        Some(found) => machine.is_in_project(&found.real).then(|| found.real.clone()),
+        None => path_in_project(machine, request, descriptor),
+    };
+    let is_in_project = in_project.is_some();
+    let (number, bytes) = (request.argument(buffer), Vec::from_iter(in_project));
+    let finish = Action::ExecuteAndFinish(Finish { number, bytes });
     Ok(match found {
         Some(found) if machine.paths.is_own(&found.real) => {
             count_query(tree, request, &found.visible).unwrap_or(finish)
         }
+        _ if is_in_project => finish,
         Some(found) if below(&found.real, PROCESSES).is_some() => finish,
-        None if may_be_own(machine, request, argument.descriptor(request)) => finish,
+        None if may_be_own(machine, request, descriptor) => finish,
         _ => Action::Execute,
     })
+}
+
+/// The path of an open file, if it has the virtual times of a project.
+fn path_in_project(
+    machine: &PrivateMachine,
+    request: &Request,
+    descriptor: i32,
+) -> Option<Vec<u8>> {
+    machine.file_times.as_ref()?;
+    procfs::file_path(request.tid(), descriptor).ok().filter(|path| machine.is_in_project(path))
+}
+
+/// The virtual time for a real modification time, if [`stat`] has found the file in the project.
+fn project_time(tree: &mut Tree, finish: &Finish, modified: i128) -> Option<[u64; 2]> {
+    let times = tree.private_machine().file_times.as_ref().filter(|_| !finish.bytes.is_empty())?;
+    Some(timespec(times.virtual_time(modified)))
 }
 
 /// Whether the status of an open file may be virtual. Finding out is cheaper than a second stop.
@@ -65,6 +88,7 @@ pub(super) fn fix_stat(tree: &mut Tree, request: &mut Request, buffer: &Finish) 
     let mut status = Words(request.memory.vec(buffer.number, size_of::<libc::stat>())?);
     let key =
         (status.get(offset_of!(libc::stat, st_dev)), status.get(offset_of!(libc::stat, st_ino)));
+    let modified = status.time(offset_of!(libc::stat, st_mtime));
     if let Some(inode) = tree.private_machine().inodes.get(key) {
         let mode = status.get(offset_of!(libc::stat, st_mode)) as u32;
         let [size, sectors] = sizes(mode, status.get(offset_of!(libc::stat, st_size)));
@@ -79,13 +103,16 @@ pub(super) fn fix_stat(tree: &mut Tree, request: &mut Request, buffer: &Finish) 
         let times = [inode.accessed, inode.modified, inode.changed].map(timespec);
         status.set(offset_of!(libc::stat, st_atime), times.as_flattened());
         request.memory.write(buffer.number, &status.0)?;
+    } else if let Some(time) = project_time(tree, buffer, modified) {
+        status.set(offset_of!(libc::stat, st_atime), [time; 3].as_flattened());
+        request.memory.write(buffer.number, &status.0)?;
     }
     request.as_executed()
 }
 
 pub(super) fn fix_statx(tree: &mut Tree, request: &mut Request, buffer: &Finish) -> Outcome {
     // Offsets in `struct statx`, which is the same on every processor.
-    let [links, mode, inode, size, times, device] = [16, 28, 32, 40, 64, 136];
+    let [links, mode, inode, size, times, modified, device] = [16, 28, 32, 40, 64, 112, 136];
     if request.result() != 0 {
         return request.as_executed();
     }
@@ -101,6 +128,9 @@ pub(super) fn fix_statx(tree: &mut Tree, request: &mut Request, buffer: &Finish)
         status.set(times, all.as_flattened());
         let (major, minor) = own.volume.device();
         status.set(device, &[major | minor << 32]);
+        request.memory.write(buffer.number, &status.0)?;
+    } else if let Some(time) = project_time(tree, buffer, status.time(modified)) {
+        status.set(times, [time; 4].as_flattened());
         request.memory.write(buffer.number, &status.0)?;
     }
     request.as_executed()
@@ -131,6 +161,11 @@ struct Words(Vec<u8>);
 impl Words {
     fn get(&self, offset: usize) -> u64 {
         self.0[offset..].first_chunk().copied().map_or(0, u64::from_ne_bytes)
+    }
+
+    /// A timestamp, in nanoseconds.
+    fn time(&self, offset: usize) -> i128 {
+        nanoseconds(self.get(offset) as i64, self.get(offset + 8) as i64)
     }
 
     fn set(&mut self, offset: usize, words: &[u64]) {

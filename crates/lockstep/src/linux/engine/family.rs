@@ -7,7 +7,7 @@ use nix::libc;
 
 use super::flow::{Flow, Handled};
 use crate::error::StepError;
-use crate::internal::used_files;
+use crate::internal::used_files::Use;
 use crate::linux::calls::futex::{holds_shared_mutex, release_robust_mutexes};
 use crate::linux::kernel::arch::{CLONE_CHILD_ID, Sysno};
 use crate::linux::kernel::call::Call;
@@ -16,7 +16,6 @@ use crate::linux::kernel::ptrace::{self, Status, Until, only, wait_for_end};
 use crate::linux::kernel::{Error, Id, Result, procfs, sys, watchdog};
 use crate::linux::loader::{self, Loaded};
 use crate::linux::models::futexes::{ANY, Word};
-use crate::linux::models::machine::paths::Intent;
 use crate::linux::models::timers::Key;
 use crate::linux::state::request::{Memo, Request};
 use crate::linux::state::spinning;
@@ -188,10 +187,10 @@ pub(super) fn prepare_program(tree: &mut Tree, id: Id) -> Result<bool> {
         tree.notice(Notice::Differs { how });
     }
     // The kernel opens the interpreter of a script, so no call names it.
-    if let Some(machine) = tree.machine.as_ref().filter(|_| used_files::is_recording())
+    if let Some(machine) = &tree.machine
         && let Ok(program) = std::fs::read_link(format!("/proc/{}/exe", tree.tasks.thread(id).tid))
     {
-        machine.paths.record_use(program.as_os_str().as_encoded_bytes(), Intent::Read);
+        machine.paths.record_use(program.as_os_str().as_encoded_bytes(), Use::Execution);
     }
     let space = tree.tasks.new_space();
     let process = tree.tasks.process_mut(id);

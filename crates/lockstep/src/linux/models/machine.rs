@@ -2,12 +2,13 @@
 //!
 //! - `paths`: where the paths that a program uses really are;
 //! - `inodes`: the numbers and times of its own files; `outside`: its use of other files;
-//! - `bytecode`: Python's cache;
+//! - `file_times`: the times of the project's files; `bytecode`: Python's cache;
 //! - `listing`: the order of directory entries;
 //! - `statistics`: the contents of `/proc` and other constants;
 //! - `objects`: System V objects; `users`: the names of its only user.
 
 pub(crate) mod bytecode;
+mod file_times;
 pub(crate) mod inodes;
 pub(crate) mod listing;
 pub(crate) mod objects;
@@ -17,17 +18,20 @@ pub(crate) mod statistics;
 mod users;
 
 use std::collections::BTreeMap;
-use std::fs::{self, File, Permissions};
+use std::fs::{self, File, Metadata, Permissions};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, Write};
-use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use nix::sys::statvfs::statvfs;
 
 use self::bytecode::Compilers;
-use self::inodes::{Inodes, Volume, VolumeChanges};
+use self::file_times::FileTimes;
+use self::inodes::{Inodes, Volume, VolumeChanges, nanoseconds};
 use self::listing::Order;
 use self::objects::Objects;
 use self::outside::{Authors, OutsideFiles};
@@ -44,6 +48,8 @@ const UNCHECKED_BYTES: u64 = 1 << 20;
 #[derive(Debug, Default)]
 struct Run {
     volumes: Mutex<VolumeChanges>,
+    /// How often one of them has run or ended.
+    activity: AtomicU64,
     authors: Arc<Authors>,
 }
 
@@ -52,6 +58,7 @@ struct Run {
 pub(crate) struct PrivateMachine {
     pub(crate) paths: Paths,
     pub(crate) inodes: Inodes,
+    pub(crate) file_times: Option<FileTimes>,
     pub(crate) outside: OutsideFiles,
     pub(crate) order: Order,
     pub(crate) objects: Objects,
@@ -64,7 +71,7 @@ pub(crate) struct PrivateMachine {
     pub(crate) modifications: u64,
     /// The number of changes to its own files when the last step began.
     pub(crate) changes_before_step: u64,
-    /// Whether the program may have opened one of its own files, whose status is virtual.
+    /// Whether the program may have opened a file whose status is virtual.
     pub(crate) may_have_own_descriptors: bool,
     /// How many more bytes are known to fit on the real disk.
     room_bytes: u64,
@@ -73,6 +80,8 @@ pub(crate) struct PrivateMachine {
     pub(crate) copies_all: bool,
     /// The real paths of the volumes.
     volumes: Vec<PathBuf>,
+    /// The activity of its run after its last step.
+    seen_activity: u64,
     run: Arc<Run>,
     /// The real path of the file that is never truncated.
     append_only: Option<PathBuf>,
@@ -144,10 +153,14 @@ impl PrivateMachine {
         let authors = run.as_ref().map(|run| Arc::clone(&run.authors));
         let (run, table) = (run.unwrap_or_default(), temporary.join(INODES));
         let inodes = Inodes::new(own, table, program.unix_time_ns, &mut lock(&run.volumes));
+        let checkout = machine.folders.checkout.as_ref().filter(|_| copies_all);
+        let file_times = checkout.and_then(FileTimes::of);
+        let project = file_times.as_ref().map(|times| &*times.root);
         Ok(PrivateMachine {
             append_only: machine.append_only.as_ref().map(|name| working.join(name)),
-            paths: Paths::new(Mounts(mounts), &working, covered, provided, owner),
+            paths: Paths::new(Mounts(mounts), &working, covered, provided, owner, project),
             inodes,
+            file_times,
             outside: OutsideFiles::new(authors, &machine.folders.role, &working),
             order: Order::new(program.seed),
             objects: Objects::default(),
@@ -161,6 +174,7 @@ impl PrivateMachine {
             scratch,
             copies_all,
             volumes,
+            seen_activity: 0,
             run,
         })
     }
@@ -168,9 +182,36 @@ impl PrivateMachine {
     /// Keeps the status of the files in the volumes equal on all machines. Call it before and after
     /// each step.
     pub(crate) fn share_volumes(&mut self) {
-        if !self.volumes.is_empty() {
+        if self.has_volumes() {
             self.inodes.exchange(&mut lock(&self.run.volumes));
         }
+    }
+
+    /// Call it after each step. If no thread has advanced, the other machines have nothing to see.
+    pub(crate) fn end_step(&mut self, has_advanced: bool) {
+        self.share_volumes();
+        let added = u64::from(has_advanced);
+        self.seen_activity = self.run.activity.fetch_add(added, Relaxed) + added;
+    }
+
+    /// Whether another machine has run or ended since this one's last step.
+    pub(crate) fn has_missed_activity(&self) -> bool {
+        self.run.activity.load(Relaxed) > self.seen_activity
+    }
+
+    pub(crate) fn has_volumes(&self) -> bool {
+        !self.volumes.is_empty()
+    }
+
+    /// Whether the real machine's file at a path has the [virtual times](FileTimes) of a project.
+    pub(crate) fn is_in_project(&self, path: &[u8]) -> bool {
+        self.file_times.as_ref().is_some_and(|times| times.covers(path))
+    }
+
+    /// The virtual time of the real machine's file at a path, if it is in the project.
+    pub(crate) fn project_time(&self, path: &[u8], file: &Metadata) -> Option<i128> {
+        let times = self.file_times.as_ref().filter(|times| times.covers(path))?;
+        Some(times.virtual_time(nanoseconds(file.mtime(), file.mtime_nsec())))
     }
 
     pub(crate) fn is_in_volume(&self, real: &[u8]) -> bool {
@@ -212,7 +253,7 @@ impl PrivateMachine {
 
 impl Drop for PrivateMachine {
     fn drop(&mut self) {
-        self.share_volumes();
+        self.end_step(true);
         self.inodes.store();
         // Nothing more can be done about files that can't be removed.
         let _result = fs::remove_dir_all(&self.scratch);

@@ -28,6 +28,10 @@ impl Runner<'_> {
         self.world.set_machine_model(self.plan.machine_model());
         let surroundings = surroundings(&mut self.world);
         surroundings.is_refined = self.plan.has(Behavior::REFINED_PROGRAMS);
+        surroundings.features.has_ticking_counter = self.plan.has(Behavior::TICKING_COUNTER);
+        surroundings.features.awaits_java_compiler = self.plan.has(Behavior::AWAITED_JAVA_COMPILER);
+        surroundings.features.watches_volumes = self.plan.has(Behavior::WATCHED_VOLUMES);
+        surroundings.checkout = self.plan.cluster.as_ref().and_then(|it| self.plan.checkout(it));
         surroundings.neighbors = Some(Neighbors::default());
         for rule in &self.plan.test_rules {
             if let TestRule::Reseeded(number) = rule {

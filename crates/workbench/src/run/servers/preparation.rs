@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use glomers_node::{CrashLoss, Time};
 use glomers_protocol::NodeId;
-use glomers_world::internal::folders::Folders;
+use glomers_world::internal::folders::{Checkout, Folders};
 use glomers_world::internal::surroundings;
 use glomers_world::{
     ClockKind, Deviation, Journal, MachineModel, ProcessSpec, TcpOptions, World, WorldOptions,
@@ -21,7 +21,7 @@ use super::logs::{Logs, quote_end};
 use crate::plan::cluster_file::image::Image;
 use crate::plan::document::Mistake;
 use crate::plan::span::Span;
-use crate::plan::{ClusterFile, Date};
+use crate::plan::{ClusterFile, Date, Plan};
 use crate::run::ending::RunError;
 
 /// How much virtual time a command may take.
@@ -75,6 +75,38 @@ pub fn prepare_at(
     signal: &'static AtomicUsize,
     on_start: &mut dyn FnMut(&str),
 ) -> Result<Vec<String>, PrepareError> {
+    let times = Times { date, checkout: Some(file.checkout(date)) };
+    prepare_with(&times, file, launcher, signal, on_start)
+}
+
+/// Like [`prepare_at`], for a plan of any revision.
+///
+/// # Errors
+/// As [`prepare`].
+pub fn prepare_for(
+    plan: &Plan,
+    file: &mut ClusterFile,
+    launcher: &ProcessSpec,
+    signal: &'static AtomicUsize,
+    on_start: &mut dyn FnMut(&str),
+) -> Result<Vec<String>, PrepareError> {
+    let times = Times { date: plan.date, checkout: plan.checkout(file) };
+    prepare_with(&times, file, launcher, signal, on_start)
+}
+
+/// The times that the commands see on the clock, and on the project's files.
+struct Times {
+    date: Option<Date>,
+    checkout: Option<Checkout>,
+}
+
+fn prepare_with(
+    times: &Times,
+    file: &mut ClusterFile,
+    launcher: &ProcessSpec,
+    signal: &'static AtomicUsize,
+    on_start: &mut dyn FnMut(&str),
+) -> Result<Vec<String>, PrepareError> {
     let (mut images, mut warnings) = (Vec::new(), Vec::new());
     let definition = file.parse()?;
     let failed = |what: &str, error| PrepareError::Failed(format!("can't copy {what}: {error}"));
@@ -89,7 +121,7 @@ pub fn prepare_at(
         let folders = folders::of(file, &definition, &launcher.directory, &commands, None)?;
         for command in &commands {
             on_start(&command.name);
-            warnings.extend(run(command, &folders, definition.machine, date, &launcher, signal)?);
+            warnings.extend(run(command, &folders, definition.machine, times, &launcher, signal)?);
         }
         let image = if commands.is_empty() {
             Ok(Image::default())
@@ -110,7 +142,7 @@ fn run(
     command: &ServerCommand,
     folders: &Folders,
     machine: MachineModel,
-    date: Option<Date>,
+    times: &Times,
     launcher: &ProcessSpec,
     signal: &'static AtomicUsize,
 ) -> Result<Vec<String>, PrepareError> {
@@ -125,10 +157,13 @@ fn run(
             .map_err(|error| PrepareError::Failed(error.to_string()))?;
     }
     // The files of older versions must stay as they were when their runs were recorded.
-    surroundings(&mut world).is_refined = folders.system.as_ref().is_some_and(|it| it.copies_all);
+    let is_current = folders.system.as_ref().is_some_and(|it| it.copies_all);
+    let surroundings = surroundings(&mut world);
+    (surroundings.is_refined, surroundings.features.has_ticking_counter) = (is_current, is_current);
+    surroundings.checkout.clone_from(&times.checkout);
     world.set_interrupt(signal);
     world.set_machine_model(machine);
-    world.set_date(date.unwrap_or_default().unix_time());
+    world.set_date(times.date.unwrap_or_default().unix_time());
     world.enable_tcp(TcpOptions::new(vec![node.clone()]));
     let logs = Logs::of(&mut world);
     logs.clear(&node);

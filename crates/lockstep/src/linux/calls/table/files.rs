@@ -16,7 +16,10 @@ const OPENED: Class = Modeled(
      is a limit.",
 );
 const CHANGED: Class = Modeled("A change has a virtual time, and is durable after a sync.");
-const STATUS: Class = Modeled("The program's own files have virtual times and inode numbers.");
+const STATUS: Class = Modeled(
+    "The program's own files have virtual times and inode numbers. On a cluster's host, the \
+     project's files have virtual times.",
+);
 const SPACE: Class = Modeled("Every disk has the same size and free space.");
 const LISTED: Class = Modeled("The order of the entries is derived from the seed.");
 const SYNCED: Class = Modeled("The machine has one simulated disk, with its latency and faults.");
@@ -41,8 +44,8 @@ pub(super) const ROWS: &[Row] = &[
     row("sync", SYNCED, syncs::sync_all),
     row("syncfs", SYNCED, syncs::sync_file_system),
     row("sync_file_range", WRITE_BACK, syncs::sync_range),
-    row("getdents64", LISTED, directories::list).when(When::OnMachine),
-    row("getdents", LISTED, old_listing::list).when(When::OnMachine).uncounted(),
+    row("getdents64", LISTED, directories::list).interruptible().when(When::OnMachine),
+    row("getdents", LISTED, old_listing::list).interruptible().when(When::OnMachine).uncounted(),
     row("getcwd", Exact, paths::getcwd).when(When::OnMachine),
     row("readlink", Exact, |t, r| paths::readlink(t, r, PATH)).then(paths::read_link)
         .when(When::OnMachine),

@@ -8,7 +8,7 @@
 mod compiler;
 
 use std::collections::BTreeMap;
-use std::fs::File;
+use std::fs::{self, File};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -94,4 +94,11 @@ pub(crate) fn is_current(real: &Path, stamp: Stamp) -> bool {
     real.is_file()
         && File::open(real).and_then(|mut it| it.read_exact(header.as_flattened_mut())).is_ok()
         && (header[1] != [0; 4] || header[2..] == stamp.map(u32::to_le_bytes))
+}
+
+/// The content of a file of bytecode, with another stamp. `None` if it is checked by a hash.
+pub(crate) fn restamped(real: &Path, stamp: Stamp) -> Option<Vec<u8>> {
+    let mut content = fs::read(real).ok().filter(|content| content.get(4..8) == Some(&[0; 4]))?;
+    content.get_mut(8..16)?.copy_from_slice(stamp.map(u32::to_le_bytes).as_flattened());
+    Some(content)
 }

@@ -217,10 +217,11 @@ impl Inodes {
         }
     }
 
-    /// Records the copy of a real file, which keeps that file's number and times.
-    pub(crate) fn adopt(&mut self, copy: FileKey, original: &Metadata) {
-        let modified = nanoseconds(original.mtime(), original.mtime_nsec());
-        let changed = nanoseconds(original.ctime(), original.ctime_nsec());
+    /// Records the copy of a real file, which keeps that file's number, and its virtual `time` or
+    /// else its real ones.
+    pub(crate) fn adopt(&mut self, copy: FileKey, original: &Metadata, time: Option<i128>) {
+        let modified = time.unwrap_or(nanoseconds(original.mtime(), original.mtime_nsec()));
+        let changed = time.unwrap_or(nanoseconds(original.ctime(), original.ctime_nsec()));
         let (volume, number) = (Volume::Real(original.dev()), original.ino());
         let inode =
             Inode { volume, number, accessed: modified, modified, changed, created: changed };

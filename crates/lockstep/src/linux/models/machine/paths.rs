@@ -27,7 +27,7 @@ pub(crate) use self::mounts::{Mount, MountKind, Mounts};
 pub(super) use self::owner::Owner;
 use self::walk::Walk;
 use super::replace_file;
-use crate::internal::used_files;
+use crate::internal::used_files::{self, Use};
 use crate::linux::kernel::arch::PRIVATE_PREFIX_COUNT;
 use crate::outcome::Notice;
 
@@ -115,21 +115,24 @@ impl From<Intent> for Lookup {
 }
 
 impl Paths {
-    /// `provided` has the contents that replace some of the real machine's files.
+    /// `provided` has the contents that replace some of the real machine's files. The files below
+    /// `project` have virtual times.
     pub(super) fn new(
         mounts: Mounts,
         directory: &Path,
         covered_file: PathBuf,
         provided: BTreeMap<Vec<u8>, Vec<u8>>,
         owner: Owner,
+        project: Option<&[u8]>,
     ) -> Paths {
         let stored = fs::read(&covered_file).unwrap_or_default();
         let covered = stored.split(|&byte| byte == 0).filter(|it| !it.is_empty()).map(Vec::from);
         let has_entries = |real| as_path(real).read_dir().is_ok_and(|mut it| it.next().is_some());
         let is_changed = mounts.at(b"").is_some_and(|root| has_entries(&mounts.0[root].real));
         let directory = bytes(directory);
-        let private_prefixes =
-            mounts.prefixes(&directory).filter(|_| !is_changed && !used_files::is_recording());
+        let private_prefixes = mounts
+            .prefixes(project.into_iter().chain([&*directory]))
+            .filter(|_| !is_changed && !used_files::has_all_lookups());
         let layers = Layers::new(mounts, owner, covered.collect(), provided);
         Paths { layers, copier: Copier::default(), directory, covered_file, private_prefixes }
     }
@@ -169,9 +172,10 @@ impl Paths {
         if self.is_in_system_folders(&real) || through_link.is_some() && self.is_own(&real) {
             self.private_prefixes = None;
         }
-        if *layer != Layer::Kernel && used_files::is_recording() {
-            original.iter().for_each(|path| self.record_use(path, Intent::Read));
-            through_link.iter().chain([&real]).for_each(|path| self.record_use(path, intent));
+        if *layer != Layer::Kernel {
+            let usage = if intent.is_change() { Use::Change } else { Use::Lookup };
+            original.iter().for_each(|path| self.record_use(path, Use::Lookup));
+            through_link.iter().chain([&real]).for_each(|path| self.record_use(path, usage));
         }
         if *kind == Kind::Missing && intent == Intent::Read {
             self.copier.report_missing(&entries);
@@ -190,7 +194,7 @@ impl Paths {
         &self.layers.mounts
     }
 
-    /// Records that the program has made a link among the real machine's files.
+    /// Records that a link among the real machine's files may lead to a virtual status.
     pub(crate) fn note_shared_link(&mut self) {
         self.private_prefixes = None;
     }
@@ -216,9 +220,9 @@ impl Paths {
     }
 
     /// Adds a real path to the [`used_files`], unless it is the program's own.
-    pub(crate) fn record_use(&self, real: &[u8], intent: Intent) {
+    pub(crate) fn record_use(&self, real: &[u8], usage: Use) {
         if !self.is_own(real) {
-            used_files::add(as_path(real), intent.is_change());
+            used_files::add(as_path(real), usage);
         }
     }
 
@@ -284,7 +288,8 @@ mod tests {
         symlink("n0", real.join("relative")).unwrap();
         let mount = Mount::new("/nodes".as_ref(), &real, MountKind::Alias);
         let (own, covered) = (real.join("n0"), real.join("covered"));
-        let mut paths = Paths::new(Mounts(vec![mount]), &own, covered, [].into(), Owner::Caller);
+        let mut paths =
+            Paths::new(Mounts(vec![mount]), &own, covered, [].into(), Owner::Caller, None);
         for (base, path, expected) in [
             ("", "/nodes", Some("REAL")),
             ("", "//nodes/./n0/", Some("REAL/n0/")),

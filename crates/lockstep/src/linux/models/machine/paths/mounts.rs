@@ -131,12 +131,16 @@ impl Mounts {
 
     /// The first bytes of every absolute path that differs from the real machine's while the
     /// system's folders are unchanged. `None` if there are too many, or if a path is shorter.
-    pub(super) fn prefixes(&self, directory: &[u8]) -> Option<[[u8; 4]; PRIVATE_PREFIX_COUNT]> {
+    pub(super) fn prefixes<'a>(
+        &'a self,
+        directories: impl Iterator<Item = &'a [u8]>,
+    ) -> Option<[[u8; 4]; PRIVATE_PREFIX_COUNT]> {
         let paths = self.private().flat_map(|mount| match mount.kind {
             MountKind::Root => vec![VARIABLE_DATA, RUNTIME_DATA, DOCKER_MARK, &mount.real],
             _ => vec![&mount.visible[..], &mount.real],
         });
-        let prefixes = paths.chain([PROCESSES, directory]).map(|it| it.first_chunk().copied());
+        let prefixes =
+            paths.chain([PROCESSES]).chain(directories).map(|it| it.first_chunk().copied());
         let set = prefixes.collect::<Option<BTreeSet<[u8; 4]>>>()?;
         let mut repeated = set.iter().cycle().copied();
         (set.len() <= PRIVATE_PREFIX_COUNT)
