@@ -5,11 +5,13 @@
 //! - `virtual_run` executes plans without a run directory, for searches;
 //! - `seeds` records the runs of a sweep, and `shard` finds this process's part of one;
 //! - `diff`, `determinism` and `node_replay` compare runs; `snapshot` copies the files of one;
+//! - `call_logs` compares the system calls of two runs;
 //! - `bundled` hosts the bundled nodes, and `launcher` real servers;
 //! - `leftovers` finds files that outlive a run, and `certificates` errors that its date causes.
 
 #[cfg_attr(not(feature = "nodes"), path = "execution/no_bundled.rs")]
 pub(crate) mod bundled;
+pub(crate) mod call_logs;
 mod certificates;
 pub(crate) mod determinism;
 pub(crate) mod diff;
@@ -39,6 +41,7 @@ use glomers_workbench::internal::{judge_replay, run_experiment_with};
 use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::{CheckedPlan, Ended, RunError, Runner};
 use glomers_workbench::verdict::{self, Conclusion, Warning, WarningKind};
+use glomers_world::internal::{CallLog, surroundings};
 use glomers_world::{ClockKind, Journal, World};
 
 use self::history::HistoryFollower;
@@ -48,6 +51,7 @@ use self::status::{Progress, Status};
 use crate::platform::{clock, signals, system};
 use crate::report::page::one_file;
 use crate::report::why::{self, Call};
+use crate::store::project::Project;
 use crate::store::run_directory::journal::Journal as ReadJournal;
 use crate::store::run_directory::log::Log;
 use crate::store::run_directory::manifest::{NodeProgram, RunFile};
@@ -203,7 +207,16 @@ pub fn fresh_seed() -> u64 {
 /// # Errors
 /// [`TestError`], when the workbench can't continue. Failures of the nodes are part of the report.
 pub fn run(request: &Request<'_>, screen: &mut dyn Screen) -> Result<Report, TestError> {
-    in_new_directory(request, |directory, file| run_in(request, directory, file, screen))
+    run_with_log(request, screen, None)
+}
+
+/// Like [`run`], with an optional log of the programs' system calls.
+pub(crate) fn run_with_log(
+    request: &Request<'_>,
+    screen: &mut dyn Screen,
+    call_log: Option<&CallLog>,
+) -> Result<Report, TestError> {
+    in_new_directory(request, |directory, file| run_in(request, directory, file, screen, call_log))
 }
 
 /// Creates the directory of a run for `fill`, and records there if that fails.
@@ -234,12 +247,13 @@ fn run_in(
     directory: &RunDirectory,
     file: &mut RunFile,
     screen: &mut dyn Screen,
+    call_log: Option<&CallLog>,
 ) -> Result<Report, TestError> {
     let plan = request.plan;
     let mut recorder = Recorder::new(request, directory, screen)?;
     recorder.announce(&request.announcement());
     let stopwatch = clock::Stopwatch::start();
-    let (ended, history, leftovers) = run_nodes(request, directory, &mut recorder)?;
+    let (ended, history, leftovers) = run_nodes(request, directory, &mut recorder, call_log)?;
     let real_time = stopwatch.elapsed();
     let (analysis, log) = recorder.close()?;
     let mut conclusion = Conclusion::draw(plan, ended, analysis).map_err(RunError::Journal)?;
@@ -310,6 +324,9 @@ fn write_results(
         }
     }
     facts::write(directory, &conclusion.facts)?;
+    if system::HAS_PROCESSES && !request.program.is_built_in() {
+        Project::record(directory, request.program)?;
+    }
     directory.write(files::RESULTS_EDN, format!("{}\n", edn::pretty(&conclusion.results)))?;
     directory.write(files::RESULTS_JSON, format!("{}\n", conclusion.results.to_json_pretty()))?;
     file.conclude(&conclusion);
@@ -386,10 +403,12 @@ fn run_nodes(
     request: &Request<'_>,
     directory: &RunDirectory,
     recorder: &mut Recorder<'_>,
+    call_log: Option<&CallLog>,
 ) -> Result<(Ended, HistoryFollower, Vec<PathBuf>), RunError> {
     let plan = request.plan;
     let journal = Journal::to_file(&directory.file(files::JOURNAL))?;
     let mut world = World::new(plan.world_options(request.clock), journal);
+    surroundings(&mut world).call_log = call_log.cloned();
     recorder.watch_messages(&mut world, request);
     if plan.has_tcp() {
         timeline::capture(&mut world, directory.path());

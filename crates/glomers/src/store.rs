@@ -5,10 +5,12 @@
 //! - [`summary`] reads one run's metrics from its directory.
 //! - [`overview`] is a run's entry in a list. It is cached, so that listing thousands of runs is
 //!   fast.
+//! - `project` records the location and the files of a run's project, and finds it elsewhere.
 //! - `related` names the original of a shrunk run, and the sweep that stored a run.
 //! - [`retention`] chooses the runs to delete, by their age, number and size.
 
 pub mod overview;
+pub(crate) mod project;
 pub(crate) mod related;
 pub mod retention;
 pub(crate) mod rows;

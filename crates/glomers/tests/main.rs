@@ -7,6 +7,7 @@ mod browser;
 mod check_command;
 mod check_databases;
 mod check_traces;
+mod checkouts;
 mod cluster;
 mod cluster_roles;
 mod command_line;

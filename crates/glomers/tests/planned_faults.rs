@@ -47,6 +47,21 @@ fn a_lost_reply_is_found_shrunk_and_kept() {
     sandbox.glomers("replay regressions").expect_code(0);
 }
 
+#[test]
+fn a_planned_fault_replays_at_its_request_unless_it_was_edited() {
+    let Some(sandbox) = shop("charges-twice", "") else { return };
+    sandbox.glomers("sweep shop.toml --strategy points --seed 0").expect_code(1);
+    sandbox.glomers("replay").expect_code(1).expect_noted(&["was the same run"]);
+    sandbox.glomers("shrink").expect_code(1);
+    let file = std::fs::read_to_string(sandbox.path().join("shop.toml")).expect("it is written");
+    sandbox
+        .write("late.toml", file.replace("'./shop run'", "\"sh -c 'sleep 0.2; {here}/shop run'\""));
+    let ended = sandbox.glomers("replay store/latest/shrunk.txt --cluster late.toml");
+    ended.expect_code(1).expect_said(&["overcharged"]).expect_noted(&["differs", "late.toml"]);
+    sandbox.write("store/latest/faults.txt", "at 1ms reset store\n");
+    sandbox.glomers("replay").expect_code(0);
+}
+
 /// A shop whose only faults are lost requests and replies.
 fn shop_with_resets(traits: &str) -> Option<Sandbox> {
     let sandbox = shop(traits, "")?;

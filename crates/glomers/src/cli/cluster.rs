@@ -6,7 +6,7 @@ use std::path::{Component, Path, PathBuf};
 use glomers_protocol::NodeId;
 use glomers_protocol::text::escape;
 use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::internal::Accepted;
+use glomers_workbench::internal::{Accepted, prepare_for};
 use glomers_workbench::plan::document::Mistake;
 use glomers_workbench::plan::{ClusterFile, Plan};
 use glomers_workbench::run::CheckedPlan;
@@ -87,12 +87,11 @@ pub(super) fn prepare(
     let launcher = virtual_run::launcher(plan).map_err(TestError::Run)?;
     let specification = virtual_run::specification(&launcher, scratch.path(), scratch.path());
     let launcher = specification(&NodeId::from("prepare"), 0);
-    let prepared =
-        servers::prepare_at(plan.date, &mut file, &launcher, signals::watch(), &mut |server| {
-            if !is_quiet {
-                output::note(&format!("Preparing the files of {server}"));
-            }
-        });
+    let prepared = prepare_for(plan, &mut file, &launcher, signals::watch(), &mut |server| {
+        if !is_quiet {
+            output::note(&format!("Preparing the files of {server}"));
+        }
+    });
     match prepared {
         Ok(warnings) => {
             for warning in warnings {

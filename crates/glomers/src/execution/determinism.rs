@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::{fmt, io};
 
-use glomers_check::Operation;
+use glomers_node::Time;
 use glomers_protocol::text::{escape, excerpt};
 use glomers_workbench::trace::{Event, EventKind, HostEvent, Reader};
 use glomers_world::journal::Record;
@@ -38,17 +38,6 @@ impl Difference {
     }
 }
 
-/// Whether the clients of two stored runs had the same operations, at the same times. A replay has
-/// those of its run, but describes the faults differently.
-pub(crate) fn have_same_operations(one: &Path, other: &Path) -> io::Result<bool> {
-    let (one, other) = (Journal::open(one)?, Journal::open(other)?);
-    let (are_same, damage) = journal::read_both([&one, &other], |one, other| {
-        let others = other.operations().filter(Operation::is_client);
-        one.operations().filter(Operation::is_client).eq(others)
-    });
-    unless_damaged(are_same, damage)
-}
-
 /// A damaged journal ends before the other one. That is an error, not a difference.
 fn unless_damaged<T>(result: T, damage: [Option<Damage>; 2]) -> io::Result<T> {
     match damage.into_iter().flatten().next() {
@@ -59,9 +48,22 @@ fn unless_damaged<T>(result: T, damage: [Option<Damage>; 2]) -> io::Result<T> {
 
 /// Compares the journals in two run directories. `None` if they are equal.
 pub(crate) fn first_difference(one: &Path, other: &Path) -> io::Result<Option<Difference>> {
+    first_difference_except(one, other, &mut |_, _| false)
+}
+
+/// Like [`first_difference`], but skips simultaneous events whose texts are alike.
+pub(crate) fn first_difference_except(
+    one: &Path,
+    other: &Path,
+    are_alike: &mut dyn FnMut(&str, &str) -> bool,
+) -> io::Result<Option<Difference>> {
+    let is_skipped = |left: &Record, right: &Record| {
+        let texts = text_of(left).zip(text_of(right));
+        left.time == right.time && texts.is_some_and(|(left, right)| are_alike(&left, &right))
+    };
     let (one, other) = (Journal::open(one)?, Journal::open(other)?);
     let (difference, damage) = journal::read_both([&one, &other], |one, other| {
-        first_different(one.records(), other.records())
+        first_different(one.records(), other.records(), is_skipped)
     });
     unless_damaged(difference, damage)
 }
@@ -69,12 +71,15 @@ pub(crate) fn first_difference(one: &Path, other: &Path) -> io::Result<Option<Di
 fn first_different(
     mut one: impl Iterator<Item = Record>,
     mut other: impl Iterator<Item = Record>,
+    mut is_skipped: impl FnMut(&Record, &Record) -> bool,
 ) -> Option<Difference> {
     let mut reader = Reader::default();
     loop {
         match [one.next(), other.next()] {
             [None, None] => return None,
-            [Some(left), Some(right)] if left == right => _ = reader.read(left),
+            [Some(left), Some(right)] if left == right || is_skipped(&left, &right) => {
+                reader.read(left);
+            }
             pair => {
                 let sequence = pair.iter().flatten().next()?.sequence;
                 let mut node = None;
@@ -82,14 +87,35 @@ fn first_different(
                     let record = record?;
                     let event = reader.read(record.clone());
                     node = node.take().or_else(|| node_of(event.as_ref()?));
+                    let time = timestamp(record.time, event.as_ref().and_then(|it| it.origin));
                     let text = event.and_then(describe).unwrap_or_else(|| {
                         excerpt(format!("{:?}", record.entry).as_bytes(), BODY_CHARS)
                     });
-                    Some(format!("{:.6} s: {text}", record.time.as_ns() as f64 / 1e9))
+                    Some(format!("{time}: {text}"))
                 });
                 return Some(Difference { sequence, events, node, causes: Vec::new() });
             }
         }
+    }
+}
+
+/// The whole text of an event that may quote a program's output.
+fn text_of(record: &Record) -> Option<String> {
+    match Reader::default().read(record.clone())?.kind {
+        EventKind::Sent(message) => {
+            Some(format!("{} {} {}", message.src, message.dest, message.body))
+        }
+        EventKind::Operation(operation) => Some(operation.to_string()),
+        EventKind::Host(host, event) => Some(format!("{host} {}", event.text()?)),
+        _ => None,
+    }
+}
+
+/// Reports count time from `origin`, the end of the startup.
+pub(super) fn timestamp(time: Time, origin: Option<Time>) -> String {
+    match origin.filter(|origin| *origin <= time) {
+        Some(origin) => format!("{:.6} s", time.since(origin).as_secs_f64()),
+        None => format!("{:.6} s of the startup", time.since(Time::ZERO).as_secs_f64()),
     }
 }
 
@@ -126,6 +152,7 @@ fn describe(event: Event) -> Option<String> {
             format!("{} showed {}", escape(node.as_str()), excerpt(state.as_bytes(), BODY_CHARS))
         }
         EventKind::Operation(operation) => excerpt(operation.to_string().as_bytes(), BODY_CHARS),
+        EventKind::RuleInstalled(_, description) => format!("fault: {}", escape(&description)),
         EventKind::Undecodable(error) => error.to_string(),
         EventKind::Connection(connection, event) => escape(&connection.describe(event)).to_string(),
         EventKind::Datagram(datagram, event) => escape(&datagram.describe(&event)).to_string(),
@@ -163,7 +190,7 @@ impl fmt::Display for Difference {
 mod tests {
     use std::fs;
 
-    use glomers_node::{CoreOptions, NodeCore, Random, Router, Time};
+    use glomers_node::{CoreOptions, NodeCore, Random, Router};
     use glomers_world::{ClockKind, HostRole, World, WorldOptions};
 
     use super::*;

@@ -47,6 +47,8 @@ pub mod files {
     pub(crate) const LOG_CLOCK: &str = "log-clock.json";
     /// What the verdict was decided from.
     pub(crate) const FACTS: &str = "facts.json";
+    /// Where the run's project was, and the files that its programs used.
+    pub(crate) const PROJECT: &str = "project.json";
     /// The results map, as Maelstrom writes it.
     pub const RESULTS_EDN: &str = "results.edn";
     /// The same map as JSON.

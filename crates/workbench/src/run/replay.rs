@@ -28,6 +28,7 @@
 //! machine on which the nodes ran as programs; on another one, the run may differ.
 
 mod story;
+pub(crate) mod triggers;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -108,11 +109,14 @@ impl Replay {
         // The failures of a test are judged again, with the time that its sweep has allowed.
         let waits_for_recovery =
             plan.load.waits_for_recovery && plan.test_rules.contains(&TestRule::Lenient);
+        // With its trigger, a replay can become the regression test of a planned fault.
+        let is_planned =
+            plan.load.is_planned && script::of_plan(&plan)?.iter().any(triggers::is_aimed);
         let plan = CheckedPlan::new(Plan {
             operations: Some(plan.operations.unwrap_or_default()),
             nemesis: Vec::new(),
             nemesis_delay: Duration::ZERO,
-            load: Load { waits_for_recovery, ..Load::default() },
+            load: Load { is_planned, waits_for_recovery, ..Load::default() },
             durable_roles: BTreeMap::new(),
             episodes: Episodes::default(),
             settings: plan.settings.without(registry::is_of_fault),

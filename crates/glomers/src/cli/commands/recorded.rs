@@ -1,15 +1,17 @@
 //! What `shrink`, `replay` and `keep` share: their options, and reading a recorded run.
 
+mod comparison;
+
 use std::fmt::Display;
 use std::fs;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use glomers_check::{Mode, Operation};
+use glomers_check::Operation;
 use glomers_protocol::text::{count, escape, escape_lines};
 use glomers_workbench::executor::{ExecuteError, Executor, Finished, Job};
-use glomers_workbench::internal::judge_replay;
+use glomers_workbench::internal::{judge_replay, with_triggers};
 use glomers_workbench::plan::{ClusterFile, FaultScript};
 use glomers_workbench::regressions::fails;
 use glomers_workbench::run::nemeses::script;
@@ -17,6 +19,7 @@ use glomers_workbench::run::replay::{Replay, story};
 use glomers_workbench::run::{CheckedPlan, PlanError};
 use glomers_workbench::verdict::Conclusion;
 
+pub(super) use self::comparison::Original;
 use crate::cli::args::program::{self, NodeArguments};
 use crate::cli::args::{ModeArgument, Sources};
 use crate::cli::error::CliError;
@@ -24,10 +27,12 @@ use crate::cli::settings::Settings;
 use crate::cli::terminal::bar::Bar;
 use crate::cli::terminal::output;
 use crate::cli::{bundled, cluster};
-use crate::execution::determinism::have_same_operations;
+use crate::platform::system;
+use crate::store::project::relocation::{Relocation, is_lost};
 use crate::store::run_directory::journal::Journal;
-use crate::store::run_directory::manifest::{NodeProgram, RunClock, RunFile};
+use crate::store::run_directory::manifest::{NodeProgram, RunFile};
 use crate::store::run_directory::{files, reading};
+use crate::text::shell;
 
 /// The replay file in the directory of a shrunk run.
 pub(super) const SHRUNK: &str = "shrunk.txt";
@@ -64,28 +69,8 @@ impl RecordedArguments {
     /// recorded run.
     pub(super) fn load(&self, sources: &Sources) -> Result<(Replay, Settings), CliError> {
         let (replay, settings) = self.load_as_recorded(sources)?;
-        self.warn_if_different(&replay, &settings.program, None);
+        Original::of(self, &replay, &settings.program).warn_of_changes();
         Ok((replay.with_latest_revision(), settings))
-    }
-
-    /// Warns if the replay may differ from the recording. If the replay has been
-    /// stored in `replayed`, and both runs have a history, warns only if they differ.
-    pub(super) fn warn_if_different(
-        &self,
-        replay: &Replay,
-        program: &NodeProgram,
-        replayed: Option<&Path>,
-    ) {
-        let is_real_time = RunFile::read(&self.path).is_ok_and(|run| run.clock == RunClock::Real);
-        let Some(reason) = reason_to_differ(replay, program).filter(|_| !is_real_time) else {
-            return;
-        };
-        let differs = match replayed.map(|replayed| have_same_operations(&self.path, replayed)) {
-            Some(Ok(true)) => return,
-            Some(Ok(false)) => "differs from the recorded run, possibly",
-            Some(Err(_)) | None => "may differ from the recorded run,",
-        };
-        output::note(&format!("warning: the replay {differs} {reason}."));
     }
 
     /// Like [`load`](Self::load), without the warning and with the recorded revision.
@@ -112,7 +97,12 @@ impl RecordedArguments {
         replay: &Replay,
         path: &Path,
     ) -> Result<Option<ClusterFile>, CliError> {
-        let (recorded, typed) = (replay.plan().cluster.as_ref(), &self.node.arguments);
+        let recorded = replay.plan().cluster.clone().map(|mut file| {
+            let moved = self.relocate(&cluster::as_program(&file), "--cluster");
+            (file.path, file.arguments) = (moved.program, moved.arguments);
+            file
+        });
+        let (recorded, typed) = (recorded.as_ref(), &self.node.arguments);
         let arguments = recorded.filter(|_| typed.is_empty()).map_or(typed, |it| &it.arguments);
         match (&self.cluster, recorded) {
             (Some(file), _) => cluster::read(file, arguments).map(Some),
@@ -123,6 +113,41 @@ impl RecordedArguments {
         }
     }
 
+    /// The directory of the run, or the one that contains the replay file.
+    fn directory(&self) -> &Path {
+        self.path.parent().filter(|_| !self.path.is_dir()).unwrap_or(&self.path)
+    }
+
+    /// Where the project of a recorded program is now.
+    fn relocation(&self, recorded: &NodeProgram) -> Relocation {
+        if !system::HAS_PROCESSES || recorded.is_built_in() {
+            return Relocation::default();
+        }
+        let chosen = self.cluster.as_deref().or(self.bin.as_deref());
+        Relocation::find(self.directory(), recorded, chosen)
+    }
+
+    /// A recorded program in the present checkout. Says which that is, or else suggests `option`.
+    fn relocate(&self, recorded: &NodeProgram, option: &str) -> NodeProgram {
+        if recorded.is_built_in() {
+            let program = system::this_program().unwrap_or_else(|_| recorded.program.clone());
+            return NodeProgram { program, ..recorded.clone() };
+        }
+        let relocation = self.relocation(recorded);
+        let moved = relocation.program(recorded);
+        if self.cluster.is_none() && is_lost(&moved.program) {
+            output::note(&escape(&format!(
+                "warning: {} does not exist. Run this command in a checkout of the project, or \
+                 pass the file with {option}.",
+                shell::path(&moved.program)
+            )));
+        } else if relocation.has_moved() {
+            let [from, to] = [&relocation.from, &relocation.to].map(|root| root.display());
+            output::note(&escape(&format!("Using the project in {to} instead of {from}")));
+        }
+        moved
+    }
+
     /// The run's own program and mode, as changed by the options. A replay file has neither, unless
     /// it is in the directory of a run. A cluster file takes the role of the program.
     pub(super) fn settings(
@@ -130,18 +155,18 @@ impl RecordedArguments {
         sources: &Sources,
         cluster: Option<&ClusterFile>,
     ) -> Result<Settings, CliError> {
-        let directory = if self.path.is_dir() { Some(&*self.path) } else { self.path.parent() };
-        let run = directory.and_then(|directory| RunFile::read(directory).ok());
-        let mode = self.mode.or(directory.map_or(Mode::Strict, RunFile::read_mode));
+        let run = RunFile::read(self.directory()).ok();
+        let mode = self.mode.or(RunFile::read_mode(self.directory()));
         let arguments = &self.node.arguments;
         let program = match (cluster, &self.bin, run) {
             (Some(file), ..) => cluster::as_program(file),
             (None, Some(path), _) => program::resolve(path, arguments)?,
             (None, None, Some(run)) => {
-                program::warn_if_stale(&run.program);
+                let recorded = self.relocate(&run.program, "--bin");
+                program::warn_if_stale(&recorded);
                 match arguments.is_empty() {
-                    true => run.program,
-                    false => bundled::with_arguments(run.program, arguments),
+                    true => recorded,
+                    false => bundled::with_arguments(recorded, arguments),
                 }
             }
             (None, None, None) => {
@@ -252,7 +277,8 @@ pub(super) fn of_directory(path: &Path, run: &RunFile) -> Result<Replay, CliErro
         true => script::of_history(&plan, &history),
         false => FaultScript::new(faults),
     };
-    Replay::of_recorded_run(&plan, &history, &faults).map_err(|error| match error {
+    let replay = Replay::of_recorded_run(&plan, &history, &faults);
+    replay.and_then(|replay| with_triggers(replay, &plan, &history)).map_err(|error| match error {
         // Users are invited to edit this file.
         PlanError::Script(error) => {
             let advice = "`glomers explain nemesis-script` describes the syntax";

@@ -9,7 +9,7 @@ use glomers_protocol::text::{count, escape_lines, list};
 use glomers_workbench::plan::KillStorage;
 use glomers_workbench::run::Ending;
 
-use super::recorded::{RecordedArguments, cannot_replay, open_journal, read_run_file};
+use super::recorded::{Original, RecordedArguments, cannot_replay, open_journal, read_run_file};
 use super::regressions;
 use crate::cli::args::store::StoreArgument;
 use crate::cli::args::{Sources, values};
@@ -20,7 +20,7 @@ use crate::cli::terminal::{output, verdict};
 use crate::execution::TestError;
 use crate::execution::node_replay::{self, Comparison, Difference, NodeReplay, Recording};
 use crate::execution::snapshot::Snapshot;
-use crate::platform::{atomic_file, system};
+use crate::platform::atomic_file;
 use crate::store::run_directory::manifest::NodeProgram;
 use crate::store::run_directory::{files, is_under_way};
 
@@ -87,13 +87,11 @@ impl ReplayArguments {
             return regressions::run_all(&self.recorded, sources);
         }
         let (replay, settings) = self.recorded.load_as_recorded(sources)?;
-        // The path may be `store/latest`, which the replay is about to replace.
-        let path = system::canonical(&self.recorded.path);
-        let mut recorded = self.recorded;
-        recorded.path = path.unwrap_or(recorded.path);
-        let report = settings.record(replay.clone().with_latest_revision().checked())?;
-        recorded.warn_if_different(&replay, &settings.program, Some(&report.directory));
+        let original = Original::of(&self.recorded, &replay, &settings.program);
+        let replay = replay.with_latest_revision();
+        let report = settings.record(replay.checked())?;
         verdict::print(&report, Format::Human, verdict::Detail::Screen)?;
+        original.compare(replay.checked(), &report);
         Ok(verdict::exit_status(&report))
     }
 

@@ -287,6 +287,18 @@ impl NodeProgram {
         self.is_bundled && self.arguments.first().is_some_and(|it| it == Self::BUILT_IN)
     }
 
+    /// The file with the node's own code. An interpreter has its script among its arguments.
+    pub(crate) fn main_file(&self) -> &Path {
+        let mut arguments = self.arguments.iter().map(Path::new);
+        arguments.find(|it| it.is_absolute() && it.is_file()).unwrap_or(&self.program)
+    }
+
+    /// The absolute paths among the executable and its arguments.
+    pub(crate) fn paths(&self) -> impl Iterator<Item = &Path> {
+        let arguments = self.arguments.iter().map(Path::new);
+        std::iter::once(&*self.program).chain(arguments).filter(|path| path.is_absolute())
+    }
+
     /// This machine's architecture, if a plan's run under virtual time depends on it. Built-in
     /// nodes and those in a web page are not supervised processes, and run the same everywhere.
     pub(crate) fn architecture(&self, plan: &Plan) -> Option<&'static str> {

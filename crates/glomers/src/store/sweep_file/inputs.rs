@@ -34,16 +34,9 @@ pub(super) struct Inputs(BTreeMap<String, String>);
 impl Inputs {
     /// The current state of the paths that programs have used, except the file of `results`.
     pub(super) fn of(used: &[PathBuf], project: &Path, results: &Path) -> Self {
-        let own = [system::canonical(results).ok(), system::this_program().ok()];
-        let is_input = |path: &&PathBuf| {
-            !OF_THE_MACHINE.iter().any(|it| path.starts_with(it))
-                && !own.iter().flatten().any(|it| it == *path)
-                && !is_accepted_file(path)
-                // Python derives these files from sources, which it looks up too.
-                && !path.iter().any(|name| name == "__pycache__")
-        };
+        let output = system::canonical(results).ok();
         let mut names = BTreeSet::new();
-        for path in used.iter().filter(is_input).filter(|path| !path.is_dir()) {
+        for path in among(used).filter(|path| Some(*path) != output.as_ref() && !path.is_dir()) {
             match (path.strip_prefix(project), path.is_file()) {
                 (Ok(name), true) => {
                     let is_listed = used.iter().any(|it| Some(&**it) == path.parent());
@@ -82,6 +75,18 @@ impl Inputs {
     }
 }
 
+/// The inputs among the paths that programs have used.
+pub(in crate::store) fn among(used: &[PathBuf]) -> impl Iterator<Item = &PathBuf> {
+    let own = system::this_program().ok();
+    used.iter().filter(move |path| {
+        !OF_THE_MACHINE.iter().any(|it| path.starts_with(it))
+            && own.as_ref() != Some(path)
+            && !is_accepted_file(path)
+            // Python derives these files from sources, which it looks up too.
+            && !path.iter().any(|name| name == "__pycache__")
+    })
+}
+
 /// A test's runner may come across that file, but no result depends on it.
 fn is_accepted_file(path: &Path) -> bool {
     path.to_string_lossy().ends_with(&format!(".{}", Accepted::EXTENSION))
@@ -104,5 +109,10 @@ fn state(path: &Path) -> String {
     } else {
         return ABSENT.to_owned();
     }
+    abbreviated(hash)
+}
+
+/// The first 16 hexadecimal digits of a hash.
+pub(in crate::store) fn abbreviated(hash: Sha256) -> String {
     hash.finalize()[..8].iter().map(|byte| format!("{byte:02x}")).collect()
 }

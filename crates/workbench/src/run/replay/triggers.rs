@@ -1,0 +1,49 @@
+//! Replays a fault at its request, instead of at its time.
+//!
+//! A run records when each fault began. Once a service is a little slower, a fault at that time
+//! misses its request.
+
+use std::time::Duration;
+
+use glomers_check::Operation;
+use glomers_check::internal::CompactSort;
+
+use super::Replay;
+use crate::plan::Plan;
+use crate::run::nemeses::script::{self, Start, Statement, TriggerEvent};
+use crate::run::{CheckedPlan, PlanError};
+
+/// Gives the replay of a run the script of its `plan`, if that waits for a request or a sync, and
+/// has caused all faults. Faults that no longer match the `history` were edited, and stay.
+///
+/// # Errors
+/// If the script does not fit the replay.
+pub fn with_triggers(
+    replay: Replay,
+    plan: &CheckedPlan,
+    history: &[Operation],
+) -> Result<Replay, PlanError> {
+    let is_unedited = || {
+        script::in_plan(script::of_history(plan, history).text(), plan)
+            .is_ok_and(|recorded| recorded == replay.plan.faults())
+    };
+    let is_scripted = plan.nemesis.is_empty() && plan.batch().is_none();
+    if !(is_scripted && plan.faults().iter().any(is_aimed) && is_unedited()) {
+        return Ok(replay);
+    }
+    // A replay file has this order.
+    let mut faults = plan.faults().to_vec();
+    faults.compact_sort_by_key(|statement| match statement.start {
+        Start::At(time) => time,
+        Start::When { .. } => Duration::ZERO,
+    });
+    let nemesis_script = Some(script::write(&faults));
+    let aimed = Replay::new(Plan { nemesis_script, load: plan.load, ..replay.plan().clone() })?;
+    Ok(replay.with_plan(aimed.plan))
+}
+
+/// Whether a statement waits for a request, its reply or a sync.
+pub(super) fn is_aimed(statement: &Statement) -> bool {
+    let Start::When { trigger, .. } = &statement.start else { return false };
+    matches!(trigger.event, TriggerEvent::Request { .. } | TriggerEvent::Sync)
+}
