@@ -1,9 +1,11 @@
 //! What only Glomers' own crates need. Any version may change it.
 
+pub mod call_log;
 pub mod data_files;
 pub mod folders;
 #[cfg(supervisor)]
 pub mod fork_lock;
+pub mod host;
 pub mod losses;
 pub mod neighbors;
 pub mod plain_path;
@@ -23,4 +25,16 @@ use crate::Program;
 pub fn refined(mut program: Program) -> Program {
     program.network.iter_mut().for_each(|network| network.asks_name_server = network.is_container);
     Program { is_refined: true, ..program }
+}
+
+/// Turns on the [log](call_log) of a program's calls. The run is the same, but slower.
+#[must_use]
+pub fn with_call_log(program: Program) -> Program {
+    Program { logs_calls: true, ..program }
+}
+
+/// Makes the supervisor interrupt a program at random moments, to test that this changes nothing.
+#[must_use]
+pub fn with_random_nudges(program: Program) -> Program {
+    Program { has_random_nudges: true, ..program }
 }

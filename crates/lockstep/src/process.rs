@@ -1,6 +1,8 @@
 //! The caller's handle to a supervised program.
 
+mod call_log;
 mod data_files;
+mod host;
 mod network;
 mod stalls;
 

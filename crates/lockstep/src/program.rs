@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
+use crate::internal::host::Features;
 use crate::internal::stalls::Stalling;
 use crate::machine::Machine;
 use crate::net::Network;
@@ -40,8 +41,11 @@ pub struct Program {
     pub(crate) machine: Option<Machine>,
     pub(crate) stalling: Stalling,
     pub(crate) is_launcher: bool,
+    pub(crate) logs_calls: bool,
+    pub(crate) has_random_nudges: bool,
     /// See [`refined`](crate::internal::refined).
     pub(crate) is_refined: bool,
+    pub(crate) features: Features,
 }
 
 impl Program {
@@ -73,7 +77,10 @@ impl Program {
             machine: None,
             stalling: Stalling::Nowhere,
             is_launcher: false,
+            logs_calls: false,
+            has_random_nudges: false,
             is_refined: false,
+            features: Features::default(),
         }
     }
 
@@ -233,8 +240,9 @@ impl Program {
         self
     }
 
-    /// Sets how much CPU time the program may use per second of virtual time, 10 s by default.
-    /// Beyond that, a step fails with [`StepError::OverBudget`](crate::StepError::OverBudget).
+    /// Sets how much CPU time the program may use without progress, 10 s by default. Beyond that, a
+    /// step fails with [`StepError::OverBudget`](crate::StepError::OverBudget). Progress is a
+    /// second of virtual time, or an answer on its [network](Program::network).
     ///
     /// The time of all its threads and processes counts, including those that have ended, and so
     /// does the supervisor's time in its system calls. CPU time is not deterministic: a program

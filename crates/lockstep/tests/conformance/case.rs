@@ -11,7 +11,7 @@ use std::{fmt, thread};
 
 use glomers_lockstep::internal::folders::{Folders, SystemFolders};
 use glomers_lockstep::internal::fork_lock::spawn;
-use glomers_lockstep::internal::refined;
+use glomers_lockstep::internal::{refined, with_call_log, with_random_nudges};
 use glomers_lockstep::net::Network;
 use glomers_lockstep::{Machine, Notice, Program};
 use nix::sys::signal::{Signal, killpg};
@@ -50,7 +50,7 @@ pub(super) struct Case {
 pub(super) struct Trial {
     pub(super) setup: Setup,
     pub(super) seed: u64,
-    /// Whether to check that a second run is identical.
+    /// Whether to check that further runs are identical, despite nudges and a log of calls.
     pub(super) is_repeated: bool,
 }
 
@@ -170,11 +170,11 @@ impl Case {
 
     fn check_trial(&self, scratch: &Scratch, trial: Trial, expected: &str) -> Result<(), String> {
         let Trial { setup, seed, is_repeated } = trial;
-        let run = || {
-            try_run_until(&self.supervised(scratch, setup).seed(seed), &[], VIRTUAL_LIMIT_NS)
-                .map_err(|error| format!("{error}\n"))
+        let program = || self.supervised(scratch, setup).seed(seed);
+        let run = |program: Program| {
+            try_run_until(&program, &[], VIRTUAL_LIMIT_NS).map_err(|error| format!("{error}\n"))
         };
-        let first = run()?;
+        let first = run(program())?;
         self.print(setup, &first.stdout);
         let wrong_lines = differences(expected, &first.stdout);
         if let Some(problem) = problem_of(&first) {
@@ -192,13 +192,11 @@ impl Case {
         if !is_repeated {
             return Ok(());
         }
-        let second = run()?;
-        if second != first {
-            let wrong_lines = differences(expected, &second.stdout);
-            let [first, second] = [first, second].map(|run| Run { stdout: String::new(), ..run });
-            return Err(format!("a second run differs\n{first:?}\n{second:?}\n{wrong_lines}"));
-        }
-        Ok(())
+        require_same(&first, &run(with_random_nudges(program()))?, "with random nudges")?;
+        let mut logged = run(with_call_log(program()))?;
+        // A log needs further traps.
+        logged.counters.traps = first.counters.traps;
+        require_same(&first, &logged, "with a log of calls")
     }
 
     /// Configures the program as `glomers-world` configures a node.
@@ -234,6 +232,15 @@ impl Case {
             println!("{} {title}:\n{output}", self.arguments.join(" "));
         }
     }
+}
+
+fn require_same(first: &Run, other: &Run, condition: &str) -> Result<(), String> {
+    if first == other {
+        return Ok(());
+    }
+    let wrong_lines = differences(&first.stdout, &other.stdout);
+    let [first, other] = [first, other].map(|run| Run { stdout: String::new(), ..run.clone() });
+    Err(format!("a run {condition} differs\n{first:?}\n{other:?}\n{wrong_lines}"))
 }
 
 /// What is wrong with a supervised run, apart from its output.

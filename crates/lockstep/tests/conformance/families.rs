@@ -36,7 +36,7 @@ macro_rules! families {
 families! {
     waits, epoll, interruptions,
     futexes, mutexes,
-    signals, children, stops,
+    signals, children, stops, undisturbed,
     timers, timerfds,
     transfers, ownership, ipc,
     file_times, listings, paths,

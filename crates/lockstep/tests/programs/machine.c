@@ -82,9 +82,11 @@ static void paths(void) {
 // Prints statistics, after touching as many MiB as the argument says.
 static void statistics(int mebibytes) {
   memset(mmap(NULL, (mebibytes << 20) + 1, PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), 1, mebibytes << 20);
-  const char *names[] = {"self/stat", "self/statm", "self/status", "self/io", "meminfo", "uptime", "loadavg", "sys/kernel/random/uuid"};
+  const char *names[] = {"self/stat", "self/statm", "self/status", "self/io", "meminfo", "uptime", "loadavg", "sys/kernel/random/uuid",
+                         "pressure/cpu", "sys/fs/file-nr", "net/sockstat"};
   char path[64];
-  for (int i = 0; i < 8; i++) print_file((sprintf(path, "/proc/%s", names[i]), path));
+  for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+    print_file((sprintf(path, "/proc/%s", names[i]), path));
   print_file((sprintf(path, "/proc/%d/stat", getpid()), path));
   print_file((sprintf(path, "/proc/%d/comm", getpid()), path));
   struct rusage usage;

@@ -203,7 +203,10 @@ fn wait_for_files(
     if timeout_ns == Some(0) {
         if empty_polls_left(tree, request.id) > 0 {
             tree.tasks.thread_mut(request.id).spin.empty_polls += 1;
-            return Ok(count_clock_read(tree, request).unwrap_or(Action::Execute));
+            // An empty `poll` or `select` looks for signals, but `epoll_wait` does not.
+            let is_epoll = request.name().starts_with("epoll");
+            let action = if is_epoll { Action::Execute } else { Action::ExecuteUndisturbed };
+            return Ok(count_clock_read(tree, request).unwrap_or(action));
         }
         timeout_ns = Some(SHORTEST_WAIT_NS);
     }

@@ -107,7 +107,13 @@ pub(super) fn pread(tree: &mut Tree, request: &Request, layout: Layout) -> Outco
         return return_random(tree, &Transfer::of(request, layout)?);
     }
     observe_read(tree, request, &status);
-    Ok(Action::Execute)
+    Ok(execute_read(&status))
+}
+
+/// A device such as `/dev/zero` returns fewer bytes if a signal is pending.
+fn execute_read(status: &FileStat) -> Action {
+    let is_device = status.st_mode & libc::S_IFMT == libc::S_IFCHR;
+    if is_device { Action::ExecuteUndisturbed } else { Action::Execute }
 }
 
 /// Without an offset, this is `readv`.
@@ -238,7 +244,7 @@ pub(super) fn wait_for_data(
     }
     if has_event(tree, request, file, READABLE) || flags & (libc::MSG_OOB | libc::MSG_ERRQUEUE) != 0
     {
-        return Ok(Action::Execute);
+        return Ok(execute_read(status));
     }
     let mode = fcntl(file, FcntlArg::F_GETFL)?;
     if flags & libc::MSG_DONTWAIT != 0 || mode & (libc::O_NONBLOCK | libc::O_WRONLY) != 0 {

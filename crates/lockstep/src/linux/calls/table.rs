@@ -76,6 +76,7 @@ pub(crate) fn filter_for(program: &Program) -> BpfProgram {
         // A write that has filled its pipe can be finished only if its descriptor is known.
         When::Written if has_network || arch::HIDES_FIRST_ARGUMENT => Some(Trap::Always),
         When::Written if program.stalling != Stalling::Nowhere => Some(Trap::Always),
+        When::Written if program.logs_calls => Some(Trap::Always),
         When::Written => Some(Trap::Unless(&OUTPUT)),
         When::ForGoInput => program.has_go_event_loop.then_some(Trap::If(&INPUT)),
         When::ForIoctl => Some(Trap::If(&IOCTLS)),

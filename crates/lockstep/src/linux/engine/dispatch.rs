@@ -4,7 +4,7 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::flow::{Flow, Handled};
-use super::{family, shortcuts, stalls};
+use super::{call_log, family, nudges, shortcuts, stalls};
 use crate::linux::calls::table::row_of;
 use crate::linux::kernel::arch::{self, Sysno};
 use crate::linux::kernel::call::{Call, failure};
@@ -110,9 +110,6 @@ pub(super) fn on_call_boundary(tree: &mut Tree, id: Id) -> Handled {
     // A nudge ends such a call before it is reported, and the thread then repeats the call.
     if request.was_interrupted() && watchdog::was_blocked() {
         expect_block(tree, id, request.number());
-    } else if request.was_interrupted() && ptrace::pending_signals(request.tid())? == [0; 2] {
-        // A late nudge depends on the machine's load, so the repeated call counts only once.
-        tree.counters.traps -= 1;
     }
     let outcome = match (std::mem::take(&mut request.memo), row_of(request.number())) {
         (Memo::Result(result), _) => Ok(Action::Return(result)),
@@ -133,7 +130,7 @@ fn take_request(tree: &mut Tree, id: Id) -> Request {
 }
 
 fn decide(tree: &mut Tree, request: &mut Request) -> Outcome {
-    // Such a write is trapped only for stalls, which must not change how it is executed.
+    // Such a write is trapped only for stalls or the log, which must not change how it is executed.
     if !arch::HIDES_FIRST_ARGUMENT && is_plain_output(tree, request) {
         return Ok(Action::Execute);
     }
@@ -153,8 +150,13 @@ fn act(tree: &mut Tree, mut request: Request, outcome: Outcome) -> Handled {
     if !matches!(action, Action::Wait(_)) {
         shortcuts::permit(tree, id);
     }
+    let action = if tree.program.logs_calls { logged(tree, &request, action) } else { action };
     match action {
-        Action::Execute => return execute(tree, request, Memo::None),
+        Action::Execute if !request.is_replaced() && tree.tasks.thread(id).will_block.is_none() => {
+            tree.tasks.thread_mut(id).call_entry = Some(*request.position());
+            request.execute(Until::Trap)?;
+        }
+        Action::Execute | Action::ExecuteUndisturbed => return execute(tree, request, Memo::None),
         Action::ExecuteAndFinish(finish) => return execute(tree, request, Memo::Finish(finish)),
         Action::Return(result) => request.complete(result)?,
         Action::Wait(wait) => return wait_or_interrupt(tree, request, wait),
@@ -170,17 +172,27 @@ fn act(tree: &mut Tree, mut request: Request, outcome: Outcome) -> Handled {
     Ok(Flow::Runs(id))
 }
 
+/// Logs a call, or returns an action after which it is logged with its result.
+fn logged(tree: &mut Tree, request: &Request, action: Action) -> Action {
+    match action {
+        // Plain output may block on a full pipe, and then needs its nudge.
+        Action::Execute if !is_plain_output(tree, request) => return Action::ExecuteUndisturbed,
+        Action::ExecuteUndisturbed | Action::ExecuteAndFinish(_) | Action::Yield => {}
+        Action::Return(result) => call_log::record(tree, request, Some(result)),
+        _ => call_log::record(tree, request, None),
+    }
+    action
+}
+
+/// Lets the kernel execute a call, and stops the thread at its end.
 fn execute(tree: &mut Tree, mut request: Request, memo: Memo) -> Handled {
     let thread = tree.tasks.thread_mut(request.id);
     let (id, will_block) = (request.id, thread.will_block.take());
     thread.call_entry = Some(*request.position());
-    if request.is_replaced() || !matches!(memo, Memo::None) || will_block.is_some() {
-        request.execute(Until::CallBoundary)?;
-        request.memo = memo;
-        tree.tasks.thread_mut(id).request = Some(request);
-    } else {
-        request.execute(Until::Trap)?;
-    }
+    nudges::discard(&request)?;
+    request.execute(Until::CallBoundary)?;
+    request.memo = memo;
+    thread.request = Some(request);
     Ok(will_block.map_or(Flow::Runs(id), |call_number| block(tree, id, call_number)))
 }
 

@@ -21,6 +21,7 @@ use crate::linux::kernel::procfs;
 use crate::linux::loader::clock_page::ClockPage;
 use crate::linux::loader::launch::{Launched, launch, raise_descriptor_limit};
 use crate::linux::models::clock::Clock;
+use crate::linux::models::counter::Counter;
 use crate::linux::models::machine::PrivateMachine;
 use crate::linux::models::rng::{Rng, Stream};
 use crate::linux::models::storage::Storage;
@@ -32,7 +33,7 @@ use crate::linux::state::streams::Streams;
 use crate::linux::state::tasks::Tasks;
 use crate::linux::state::thread::State;
 use crate::linux::state::tree::{Scheduler, Spinning, Tree};
-use crate::linux::state::{readiness, syncs};
+use crate::linux::state::{readiness, syncs, volumes};
 use crate::machine::SyncMode;
 use crate::net::{
     Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, ServedPorts, SocketEvent,
@@ -63,6 +64,7 @@ impl Tree {
             tasks,
             scheduler: Scheduler::new(seed, root, shared_cpu),
             clock: Clock::new(program.unix_time_ns, program.is_refined),
+            counter: Counter::new(seed, program.features.has_ticking_counter),
             page: program.has_clock_page.then(ClockPage::new).and_then(Result::ok),
             timers: Default::default(),
             futexes: Default::default(),
@@ -82,6 +84,8 @@ impl Tree {
             exit: None,
             counters: Default::default(),
             notices: Vec::new(),
+            call_log: Vec::new(),
+            random_nudges: program.has_random_nudges.then(|| Rng::new(seed, Stream::Nudges)),
             program,
         };
         // Dropping the tree kills the program.
@@ -122,6 +126,9 @@ impl Tree {
         }
         arch::set_own_traps(self.program.has_virtual_counter);
         self.budget.begin_step(&self.tasks, now_ns, self.spinning.since_ns);
+        volumes::wake_futex_waiters(self);
+        // The retry of a call is not a turn, and reaches the next trap only if it succeeds.
+        let before = (self.counters.turns, self.counters.traps);
         let result = idle::run_until_idle(self);
         self.budget.end_step();
         if let Err(StepError::OverBudget { .. }) = result {
@@ -136,7 +143,9 @@ impl Tree {
             self.streams.printed_ns = Some(now_ns);
         }
         output.append(printed);
-        self.machine.iter_mut().for_each(PrivateMachine::share_volumes);
+        if let Some(machine) = &mut self.machine {
+            machine.end_step((self.counters.turns, self.counters.traps) != before);
+        }
         if self.counters.stdout_bytes > 0 || self.net.as_ref().is_some_and(Stack::is_communicating)
         {
             self.report_outside_state();
@@ -177,10 +186,13 @@ impl Tree {
 
     /// Whether the program, which is idle, would run if it were stepped now.
     pub(crate) fn has_news(&self) -> bool {
-        self.tasks.threads.iter().any(|(&id, thread)| match thread.state {
-            State::InKernel { .. } => !procfs::is_asleep(self.tasks.process(id).tid, thread.tid),
-            _ => readiness::is_ready(self, id),
-        })
+        volumes::have_news(self)
+            || self.tasks.threads.iter().any(|(&id, thread)| match thread.state {
+                State::InKernel { .. } => {
+                    !procfs::is_asleep(self.tasks.process(id).tid, thread.tid)
+                }
+                _ => readiness::is_ready(self, id),
+            })
     }
 
     /// A private machine sees every call that changes one of its files.
@@ -211,6 +223,10 @@ impl Tree {
     pub(crate) fn set_budget(&mut self, budget: Duration) {
         self.budget.limit = budget;
         self.budget.renew();
+    }
+
+    pub(crate) fn record_reply(&mut self) {
+        self.budget.has_answered |= self.spinning.since_ns.is_none();
     }
 
     pub(crate) fn uncontrolled_call(&self) -> Option<String> {

@@ -10,14 +10,19 @@ use std::time::Duration;
 
 use nix::libc;
 
-use crate::linux::kernel::arch::{Instruction, MAX_INSTRUCTION_BYTES, Registers, is_supervisors};
+use crate::linux::kernel::arch::{
+    CALL_INSTRUCTION, Instruction, MAX_INSTRUCTION_BYTES, Registers, is_supervisors,
+};
 use crate::linux::kernel::memory::{Memory, SMALLEST_PAGE_BYTES};
 use crate::linux::kernel::ptrace::{self, SignalInfo, Status, Until, only};
 use crate::linux::kernel::{Result, Tid, optional, watchdog};
-use crate::linux::state::wait::Watched;
+use crate::linux::models::known_loops::LoopCode;
 
 /// More than the length of any path through the supervisor's code in a program.
 const MAX_OWN_INSTRUCTIONS: usize = 400;
+/// Steps need SIGTRAP, so they would change what these calls read or set.
+const SIGNAL_CALLS: [i64; 3] =
+    [libc::SYS_rt_sigprocmask, libc::SYS_rt_sigaction, libc::SYS_rt_sigreturn];
 
 /// What a thread was found to do.
 pub(super) enum Shape {
@@ -27,6 +32,8 @@ pub(super) enum Shape {
     /// It repeats the same instructions on the same memory, but changes values such as a counter.
     Tight {
         reads_constant_memory: bool,
+        /// The number of steps after which it reached no new code or memory.
+        steps: usize,
     },
     Unknown,
 }
@@ -95,8 +102,24 @@ impl Probe {
         }
     }
 
-    /// Executes at most `limit` instructions.
+    /// Whether the thread executes this many instructions without a call or a fault. Unlike the
+    /// shape of a loop, the result does not depend on nudges.
+    pub(super) fn computes_for(&mut self, instructions: usize) -> Result<bool> {
+        self.ignores_nudges = true;
+        for _ in 0..instructions {
+            let registers = Registers::of(self.tid)?;
+            let is_plain = !is_supervisors(registers.instruction())
+                && self.decode(&registers)?.is_some_and(|it| !it.is_opaque);
+            if !is_plain || !self.step()? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Executes at most `limit` instructions. What earlier ones have accessed is forgotten.
     pub(super) fn find_shape(&mut self, limit: usize) -> Result<Shape> {
+        (self.accessed, self.operands, self.code) = Default::default();
         let start = Registers::of(self.tid)?.comparable();
         let vectors = Registers::vectors_of(self.tid)?;
         let (mut states, mut registers) = (Vec::new(), start);
@@ -135,11 +158,17 @@ impl Probe {
         };
         Ok(Shape::Tight {
             reads_constant_memory: is_opaque || self.accessed.iter().any(is_constant),
+            steps: last_novelty + 1,
         })
     }
 
-    /// The current content of the operands that the thread has accessed.
-    pub(super) fn watched(&self) -> Vec<Watched> {
+    /// The code that the thread has executed.
+    pub(super) fn code(&self) -> LoopCode {
+        self.code.values().cloned().collect()
+    }
+
+    /// The memory that the thread has accessed.
+    pub(super) fn memory(&self) -> Vec<Range<u64>> {
         let ranges = self
             .accessed
             .iter()
@@ -151,12 +180,7 @@ impl Probe {
                 _ => merged.push(start..end),
             }
         }
-        let read = |range: Range<u64>| {
-            let content =
-                Memory(self.tid).vec(range.start, (range.end - range.start) as usize).ok()?;
-            Some(Watched { address: range.start, content })
-        };
-        merged.into_iter().filter_map(read).collect()
+        merged
     }
 
     fn has(&self, address: u64, content: &[u8]) -> bool {
@@ -171,7 +195,10 @@ impl Probe {
             let code = code.or_else(|_| memory.vec(address, in_page.min(MAX_INSTRUCTION_BYTES)));
             entry.insert(optional(code)?.unwrap_or_default());
         }
-        Ok(Instruction::decode(&self.code[&address], registers))
+        let code = &self.code[&address];
+        let uses_signals = code.starts_with(&CALL_INSTRUCTION)
+            && SIGNAL_CALLS.contains(&registers.next_call_number());
+        Ok(Instruction::decode(code, registers).filter(|_| !uses_signals))
     }
 
     /// Records the content of a range, page by page, since a part of it may not be mapped.

@@ -37,6 +37,8 @@ pub(super) fn permit(tree: &mut Tree, id: Id) {
     // The first read of the input must be seen: it changes the limits on spinning, and shows how a
     // Go program reads.
     let may_read_input = tree.streams.has_been_read && !go_event_loop::awaits_reader(tree, id);
+    // A log must have the results of reads and of `stat`.
+    let is_unlogged = !tree.program.logs_calls;
     let Some(page) = &mut tree.page else { return };
     let (thread, machine) = (tree.tasks.thread(id), tree.machine.as_ref());
     page.permit(Permits {
@@ -48,6 +50,7 @@ pub(super) fn permit(tree: &mut Tree, id: Id) {
             .into_iter(),
         may_wake: !thread.spin.has_looped,
         may_read: may_use_files
+            && is_unlogged
             && tree.storage.data_files.awaiting_read.is_empty()
             && !machine.is_some_and(|machine| machine.outside.awaits_read())
             && !tree.net.as_ref().is_some_and(Stack::has_readable_udp),
@@ -55,9 +58,10 @@ pub(super) fn permit(tree: &mut Tree, id: Id) {
         // A simulated socket may have an error that the kernel does not know.
         may_read_empty: tree.net.is_none(),
         private_prefixes: machine
-            .filter(|machine| !machine.outside.awaits_look())
+            .filter(|machine| is_unlogged && !machine.outside.awaits_look())
             .and_then(|machine| machine.paths.private_prefixes),
-        may_stat_descriptors: machine.is_some_and(|machine| !machine.may_have_own_descriptors),
+        may_stat_descriptors: is_unlogged
+            && machine.is_some_and(|machine| !machine.may_have_own_descriptors),
         empty_polls,
     });
 }

@@ -1,7 +1,7 @@
 //! One turn: a thread runs until it waits, yields or ends.
 
 use super::flow::{Failure, Flow, Handled};
-use super::{dispatch, family, loops, shortcuts, signals, stalls};
+use super::{dispatch, family, loops, nudges, shortcuts, signals, stalls};
 use crate::error::StepError;
 use crate::linux::kernel::ptrace::{self, Status, Until};
 use crate::linux::kernel::{Error, Id, watchdog};
@@ -56,17 +56,14 @@ pub(super) fn run(tree: &mut Tree, mut id: Id) -> Result<(), StepError> {
         if !tree.tasks.threads.contains_key(&id) {
             return Ok(());
         }
-        let status = reported.unwrap_or_else(|| {
-            let limit = tree.budget.remaining(&tree.tasks).min(loops::probe_interval(tree, id));
-            let (process, tid) = tree.tasks.tids(id);
-            watchdog::wait(process, tid, limit, tree.program.interrupt)
-        });
+        let status = reported.unwrap_or_else(|| nudges::wait(tree, id));
         shortcuts::apply(tree, id);
         handled = handle(tree, id, status);
     }
 }
 
 fn begin(tree: &mut Tree, id: Id, state: State) -> Handled {
+    loops::begin_turn(tree, id);
     stalls::begin_turn(tree, id)?;
     match state {
         State::Ready(Resume::Continue) => dispatch::proceed(tree, id),
@@ -110,6 +107,9 @@ fn handle(tree: &mut Tree, id: Id, status: Status) -> Handled {
 pub(super) fn check_budget(tree: &mut Tree, running: Option<Id>) -> Result<(), StepError> {
     if tree.program.interrupt.is_some_and(watchdog::is_set) {
         return Err(StepError::Interrupted);
+    }
+    if let Some(stack) = &mut tree.net {
+        tree.budget.has_answered |= std::mem::take(&mut stack.has_answered);
     }
     tree.budget.check(&tree.tasks, running)
 }

@@ -167,6 +167,14 @@ pub(crate) fn pending_signals(process: Tid, thread: Tid) -> Option<Signals> {
     Some(signal_field(&status, "SigPnd")? | signal_field(&status, "ShdPnd")?)
 }
 
+/// The undelivered signals that a thread does not block.
+pub(crate) fn deliverable_signals(process: Tid, thread: Tid) -> Signals {
+    let status = status(process, thread);
+    let [own, of_process, blocked] =
+        ["SigPnd", "ShdPnd", "SigBlk"].map(|name| signal_field(&status, name).unwrap_or(0));
+    (own | of_process) & !blocked
+}
+
 /// The name of a thread, which programs set or inherit.
 pub(crate) fn thread_name(process: Tid, thread: Tid) -> String {
     let name = fs::read(format!("/proc/{process}/task/{thread}/comm")).unwrap_or_default();

@@ -152,6 +152,21 @@ pub(crate) fn block_signals(tid: Tid, set: Signals) -> Result<()> {
 
 /// The undelivered signals of a stopped thread, and those of its process, without a late nudge.
 pub(crate) fn pending_signals(tid: Tid) -> Result<[Signals; 2]> {
+    let queued = |is_of_process| queued_signals(tid, is_of_process, |info| !info.is_nudge());
+    Ok([queued(false)?, queued(true)?])
+}
+
+/// Whether a stopped thread has an undelivered nudge.
+pub(crate) fn has_pending_nudge(tid: Tid) -> Result<bool> {
+    Ok(queued_signals(tid, false, SignalInfo::is_nudge)? != 0)
+}
+
+/// The wanted signals in the queue of a stopped thread, or in that of its process.
+fn queued_signals(
+    tid: Tid,
+    is_of_process: bool,
+    is_wanted: fn(&SignalInfo) -> bool,
+) -> Result<Signals> {
     /// `struct ptrace_peeksiginfo_args`.
     #[repr(C)]
     struct Window {
@@ -160,23 +175,21 @@ pub(crate) fn pending_signals(tid: Tid) -> Result<[Signals; 2]> {
         count: i32,
     }
     const COUNT: usize = 4;
-    let mut sets = [0; 2];
-    for (is_of_process, set) in (0..).zip(&mut sets) {
-        for offset in (0..).step_by(COUNT) {
-            let window = Window { offset, is_of_process, count: COUNT as i32 };
-            let mut infos = [SignalInfo::default(); COUNT];
-            let address = (&raw const window) as usize;
-            // SAFETY: the kernel reads the window, and writes at most `count` structures.
-            unsafe { request(libc::PTRACE_PEEKSIGINFO, tid, address, &raw mut infos) }?;
-            for info in infos.iter().take_while(|info| info.signal != 0) {
-                *set |= if info.is_nudge() { 0 } else { only(info.signal) };
-            }
-            if infos[COUNT - 1].signal == 0 {
-                break;
-            }
+    let mut set = 0;
+    for offset in (0..).step_by(COUNT) {
+        let window = Window { offset, is_of_process: is_of_process.into(), count: COUNT as i32 };
+        let mut infos = [SignalInfo::default(); COUNT];
+        let address = (&raw const window) as usize;
+        // SAFETY: the kernel reads the window, and writes at most `count` structures.
+        unsafe { request(libc::PTRACE_PEEKSIGINFO, tid, address, &raw mut infos) }?;
+        for info in infos.iter().filter(|info| info.signal != 0 && is_wanted(info)) {
+            set |= only(info.signal);
+        }
+        if infos[COUNT - 1].signal == 0 {
+            break;
         }
     }
-    Ok(sets)
+    Ok(set)
 }
 
 /// `siginfo_t`, with the fields of signals from processes, children and timers.

@@ -18,8 +18,8 @@ use nix::libc;
 use nix::time::{ClockId, clock_gettime};
 use nix::unistd::Pid;
 
-use super::procfs::is_asleep;
-use super::ptrace::{self, Status};
+use super::procfs::{deliverable_signals, is_asleep};
+use super::ptrace::{self, Status, only};
 use super::{Tid, sys};
 
 /// How often a running thread is checked, unless its limit is shorter. Most turns are over long
@@ -74,6 +74,7 @@ pub(crate) fn wait(
     WATCHDOG.with(|watchdog| {
         watchdog.watch(process, thread, limit, interrupt);
         let status = ptrace::wait(thread);
+        let _no_nudge = watchdog.shared.nudging.lock();
         watchdog.shared.tracee.store(0, Ordering::Relaxed);
         status
     })
@@ -88,7 +89,10 @@ pub(crate) fn was_blocked() -> bool {
 
 /// Makes a running thread stop and report to the supervisor.
 pub(crate) fn nudge(process: Tid, thread: Tid) {
-    sys::kill_thread(process, thread, libc::SIGSTOP);
+    // SIGSTOP would discard a pending SIGCONT, for which the thread is about to stop anyway.
+    if deliverable_signals(process, thread) & only(libc::SIGCONT) == 0 {
+        sys::kill_thread(process, thread, libc::SIGSTOP);
+    }
 }
 
 /// Whether an interrupt has been set.
@@ -116,6 +120,8 @@ struct Shared {
     tracee: AtomicI32,
     limit_us: AtomicU64,
     interrupt: Mutex<Option<&'static AtomicUsize>>,
+    /// Held while a nudge is sent, so that none is sent after its wait has returned.
+    nudging: Mutex<()>,
     /// The last turn in which the tracee was found blocked.
     blocked_turn: AtomicU64,
     /// The length of the watchdog's current sleep.
@@ -145,8 +151,10 @@ impl Watchdog {
         *shared.interrupt.lock().unwrap_or_else(PoisonError::into_inner) = interrupt;
         shared.process.store(process, Ordering::Relaxed);
         shared.limit_us.store(limit.as_micros() as u64, Ordering::Relaxed);
+        let no_nudge = shared.nudging.lock();
         shared.tracee.store(tracee, Ordering::Relaxed);
         shared.turn.fetch_add(1, Ordering::SeqCst);
+        drop(no_nudge);
         if shared.sleep_us.load(Ordering::SeqCst) > tick(limit).as_micros() as u64
             && let Some(thread) = &self.thread
         {
@@ -201,12 +209,21 @@ impl Shared {
                 let used = || cpu_time(process).saturating_sub(cpu_before);
                 let is_late = asleep_since.is_none() && has_run_for(limit, since.elapsed(), used);
                 let is_due = is_blocked || is_late || interrupt.is_some_and(is_set);
-                if is_due && self.turn.load(Ordering::SeqCst) == turn {
-                    nudge(process, tracee);
+                if is_due {
+                    self.nudge_in(turn, process, tracee);
                 }
             }
             let is_idle = tracee == 0 && since.elapsed() > IDLE;
             self.sleep(turn, if is_idle { Duration::MAX } else { tick(limit) });
+        }
+    }
+
+    /// Nudges a thread, unless its turn is over.
+    fn nudge_in(&self, turn: u64, process: Tid, tracee: Tid) {
+        let _nudging = self.nudging.lock();
+        if self.tracee.load(Ordering::SeqCst) == tracee && self.turn.load(Ordering::SeqCst) == turn
+        {
+            nudge(process, tracee);
         }
     }
 

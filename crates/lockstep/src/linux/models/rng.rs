@@ -30,6 +30,10 @@ pub(crate) enum Stream {
     Listings,
     /// The sites of stalls.
     Stalls,
+    /// The moments of the nudges that test the supervisor.
+    Nudges,
+    /// The steps of the time-stamp counter.
+    Counter,
 }
 
 impl Rng {

@@ -55,6 +55,8 @@ pub(crate) type Outcome = Result<Action>;
 pub(crate) enum Action {
     /// The kernel executes the call.
     Execute,
+    /// The same for a call that a pending signal would restart or shorten. No nudge reaches it.
+    ExecuteUndisturbed,
     /// The kernel executes the call, and then the table's second handler decides.
     ExecuteAndFinish(Finish),
     Return(i64),

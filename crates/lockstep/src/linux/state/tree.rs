@@ -18,11 +18,13 @@ use super::streams::Streams;
 use super::tasks::Tasks;
 use super::thread::{Park, Resume, State};
 use super::wait::{Event, Wait};
+use crate::internal::call_log::LoggedCall;
 use crate::linux::kernel::affinity::SharedCpu;
 use crate::linux::kernel::ptrace::Signals;
 use crate::linux::kernel::{Id, sockets};
 use crate::linux::loader::clock_page::ClockPage;
 use crate::linux::models::clock::{Clock, Deadline};
+use crate::linux::models::counter::Counter;
 use crate::linux::models::futexes::{Futexes, Word};
 use crate::linux::models::machine::PrivateMachine;
 use crate::linux::models::pipes::Pipes;
@@ -50,6 +52,7 @@ pub(crate) struct Tree {
     pub(crate) tasks: Tasks,
     pub(crate) scheduler: Scheduler,
     pub(crate) clock: Clock,
+    pub(crate) counter: Counter,
     /// `None` if programs make system calls to read their clocks.
     pub(crate) page: Option<ClockPage>,
     pub(crate) timers: Timers,
@@ -75,6 +78,9 @@ pub(crate) struct Tree {
     pub(crate) exit: Option<ExitStatus>,
     pub(crate) counters: Counters,
     pub(crate) notices: Vec<Notice>,
+    pub(crate) call_log: Vec<LoggedCall>,
+    /// Only in tests of the supervisor.
+    pub(crate) random_nudges: Option<Rng>,
 }
 
 /// Decides which thread runs next.
@@ -127,6 +133,8 @@ pub(crate) struct Spinning {
     /// How many probes in a row have found no such loop.
     pub(crate) fruitless_probes: u32,
     pub(crate) has_preempted: bool,
+    /// How often a thread has used up the time that a computation may take.
+    pub(crate) overruns: u32,
     pub(crate) rng: Rng,
 }
 
@@ -179,6 +187,7 @@ impl Spinning {
             longest_loop: 0,
             fruitless_probes: 0,
             has_preempted: false,
+            overruns: 0,
             rng: Rng::new(seed, Stream::Spins),
         }
     }

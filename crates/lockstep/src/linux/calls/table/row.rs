@@ -20,6 +20,7 @@ pub(crate) struct Row {
     pub(crate) finisher: Finisher,
     /// Whether the call counts toward the pause of a program that never rests.
     pub(crate) is_work: bool,
+    is_interruptible: bool,
 }
 
 /// How a call compares with the same call on Linux.
@@ -61,7 +62,7 @@ pub(super) enum When {
     /// Like `If`, but only if that state is tracked.
     TrackedIf(&'static [Condition]),
     OnNetwork,
-    /// Without a network or stalls, writes to the supervisor's own pipes need not be trapped.
+    /// Without a network, stalls or a log, writes to the supervisor's own pipes need no trap.
     Written,
     ForGoInput,
     ForIoctl,
@@ -72,7 +73,15 @@ pub(super) enum When {
 /// Calls that have a handler.
 pub(super) const fn row(names: &'static str, class: Class, handler: Handler) -> Row {
     let finisher: Finisher = |_, request, _| request.as_executed();
-    Row { names, class, when: When::Always, handler, finisher, is_work: true }
+    Row {
+        names,
+        class,
+        when: When::Always,
+        handler,
+        finisher,
+        is_work: true,
+        is_interruptible: false,
+    }
 }
 
 /// Calls that run in the kernel at full speed.
@@ -106,6 +115,11 @@ impl Row {
         Row { is_work: false, ..self }
     }
 
+    /// For calls that a pending signal restarts or shortens, even if they don't wait.
+    pub(super) const fn interruptible(self) -> Row {
+        Row { is_interruptible: true, ..self }
+    }
+
     pub(super) fn names(&self) -> impl Iterator<Item = &'static str> {
         self.names.split(' ')
     }
@@ -117,7 +131,10 @@ impl Row {
             Class::Limit(Refusal::Unsupported(error)) => {
                 Err(machine::unsupported(tree, &format!("`{}`", request.name()), error))
             }
-            _ => (self.handler)(tree, request),
+            _ => match (self.handler)(tree, request)? {
+                Action::Execute if self.is_interruptible => Ok(Action::ExecuteUndisturbed),
+                action => Ok(action),
+            },
         }
     }
 }

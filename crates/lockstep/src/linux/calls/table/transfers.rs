@@ -46,14 +46,14 @@ pub(super) const ROWS: &[Row] = &[
         .when(When::OnDisk),
     row("pwritev", UNSYNCED, |t, r| files::write_at(t, r, Vector)).then(files::written)
         .when(When::OnDisk),
-    row("sendfile", UNSYNCED, writes::sendfile).then(files::written),
-    row("splice", SPLICED, |t, r| writes::splice(t, r, 2, 5)).then(files::written),
-    row("tee", Exact, |t, r| writes::splice(t, r, 1, 3)),
-    row("vmsplice", Exact, writes::vmsplice).uncounted(),
-    row("copy_file_range", UNSYNCED, files::copy_file_range).then(files::written)
+    row("sendfile", UNSYNCED, writes::sendfile).then(files::written).interruptible(),
+    row("splice", SPLICED, |t, r| writes::splice(t, r, 2, 5)).then(files::written).interruptible(),
+    row("tee", Exact, |t, r| writes::splice(t, r, 1, 3)).interruptible(),
+    row("vmsplice", Exact, writes::vmsplice).interruptible().uncounted(),
+    row("copy_file_range", UNSYNCED, files::copy_file_range).then(files::written).interruptible()
         .when(When::OnDisk),
     row("ftruncate", RESIZED, files::ftruncate).when(When::OnDisk),
-    row("fallocate", RESIZED, files::fallocate).when(When::OnDisk),
+    row("fallocate", RESIZED, files::fallocate).interruptible().when(When::OnDisk),
     row("ioctl", REQUESTS, |t, r| {
         files::refuse_clone(r)?;
         owners::ioctl(t, r)

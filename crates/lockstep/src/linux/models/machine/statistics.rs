@@ -33,6 +33,11 @@ pub(crate) fn of_machine(name: &str, uptime_s: u64) -> Option<String> {
         "loadavg" => "0.00 0.00 0.00 1/1 1\n".to_owned(),
         "uptime" => format!("{uptime_s}.00 0.00\n"),
         "vmstat" | "diskstats" | "net/netstat" | "net/snmp" => String::new(),
+        "pressure/cpu" | "pressure/memory" | "pressure/io" => ["some", "full"]
+            .map(|tasks| format!("{tasks} avg10=0.00 avg60=0.00 avg300=0.00 total=0\n"))
+            .concat(),
+        "sys/fs/file-nr" => format!("1024\t0\t{}\n", i64::MAX),
+        "net/sockstat" => "sockets: used 0\nTCP: inuse 0 orphan 0 tw 0 alloc 0 mem 0\n".to_owned(),
         // Readers skip two lines of headings.
         "net/dev" => format!("Inter-|\n face |\n    lo:{}\n", " 0".repeat(16)),
         _ => return None,

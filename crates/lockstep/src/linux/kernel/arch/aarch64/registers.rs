@@ -75,6 +75,11 @@ impl Registers {
         ptrace::write_registers(tid, GENERAL_SET, &self.words)
     }
 
+    /// The number of the system call that the thread makes if its next instruction is a call.
+    pub(crate) fn next_call_number(&self) -> i64 {
+        self.call_number()
+    }
+
     /// The number of the system call that the thread is in.
     pub(in crate::linux::kernel) fn call_number(&self) -> i64 {
         (self.words[NUMBER] as i32).into()

@@ -76,6 +76,11 @@ impl Registers {
         ptrace::write_registers(tid, GENERAL_SET, &self.0)
     }
 
+    /// The number of the system call that the thread makes if its next instruction is a call.
+    pub(crate) fn next_call_number(&self) -> i64 {
+        self.general(RAX) as i64
+    }
+
     /// The number of the system call that the thread is in, or a negative number outside of one.
     pub(in crate::linux::kernel) fn call_number(&self) -> i64 {
         self.0[NUMBER] as i64

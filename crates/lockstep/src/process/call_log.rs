@@ -1,0 +1,13 @@
+//! The [log](crate::internal::call_log) of a program's calls. Without a supervisor it is empty.
+
+use super::Process;
+use crate::internal::call_log::{LoggedCall, LogsCalls};
+
+impl LogsCalls for Process {
+    fn take_calls(&mut self) -> Vec<LoggedCall> {
+        #[cfg(supervisor)]
+        return std::mem::take(&mut self.tree.call_log);
+        #[cfg(not(supervisor))]
+        Vec::new()
+    }
+}
