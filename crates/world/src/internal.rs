@@ -2,12 +2,14 @@
 
 mod in_process;
 
+pub use glomers_lockstep::internal::call_log::LoggedCall;
 pub use glomers_lockstep::internal::{
     data_files, folders, neighbors, plain_path, stalls, used_files,
 };
 use glomers_lockstep::{Process, Program, StartError};
 
 pub use self::in_process::{BAD_ARGUMENTS, InProcess};
+pub use crate::call_log::{CallLog, HostCall};
 pub use crate::lockstep::Surroundings;
 pub use crate::machine::temporary_files;
 pub use crate::node_files::{LOSS_PREFIX, SanitizerReport};

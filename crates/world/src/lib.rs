@@ -68,7 +68,7 @@
 //!   network.
 //! - `model_limit`: [`ModelLimit`], a difference between virtual time and Linux; `stuck_thread`:
 //!   [`StuckThread`]; `world::stuck`: finds threads that spin or are blocked; `world::stalls`:
-//!   holds single threads.
+//!   holds single threads; `call_log`: the system calls of all programs.
 //! - `traffic`: message counts by type and sender, and the limit that detects a [`MessageStorm`];
 //!   `world::storm`: ends the storm.
 //! - `wake`: [`WakeHandle`], to end a wait from outside.
@@ -78,10 +78,12 @@
     expect(dead_code, unused_imports, reason = "without processes there is no real time")
 )]
 
+mod call_log;
 mod clock;
 mod connection;
 mod datagram;
 mod host;
+mod idle_meter;
 mod ids;
 #[doc(hidden)]
 pub mod internal;

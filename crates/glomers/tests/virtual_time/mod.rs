@@ -1,6 +1,8 @@
 //! Programs under virtual time, from the command line: determinism, sweeps, shrinking and cleanup.
 
+mod determinism;
 mod machine;
+mod progress;
 #[cfg(test)]
 mod races;
 mod searches;

@@ -8,6 +8,7 @@ use glomers_workbench::internal::{baseline, fit_to_test};
 use glomers_workbench::plan::{KillStorage, Plan, Schedule};
 use glomers_workbench::run::{CheckedPlan, nemeses};
 use glomers_world::ClockKind;
+use glomers_world::internal::CallLog;
 
 use crate::cli::args::{NoiseArguments, Sources, limits};
 use crate::cli::baseline;
@@ -18,6 +19,7 @@ use crate::cli::terminal::output;
 use crate::cli::terminal::progress::Terminal;
 use crate::cli::terminal::results::RunResults;
 use crate::cli::terminal::verdict::{self, Detail, Format};
+use crate::execution::call_logs::CallLogs;
 use crate::execution::determinism::first_difference;
 use crate::execution::{self, Report, Request, history};
 use crate::platform::system::HAS_PROCESSES;
@@ -43,7 +45,8 @@ pub(crate) struct TestArguments {
     #[arg(long = "virtual")]
     is_virtual: bool,
 
-    /// Run each test twice and show the first difference. Requires --virtual.
+    /// Run each test twice, and show the first event and system call that differ.
+    /// Requires --virtual.
     #[arg(long)]
     check_determinism: bool,
 
@@ -141,13 +144,15 @@ impl TestArguments {
                 history_limit: self.history_limit,
                 ..settings.request(&plan)
             };
-            let report = run_on_terminal(&request, self.noise.quiet)?;
+            let logs = self.check_determinism.then(|| CallLogs::new(&plan)).transpose()?;
+            let first_log = logs.as_ref().map(|logs| &logs.first);
+            let report = run_with_log(&request, self.noise.quiet, first_log)?;
             results.add(&format!("{}, seed {}", report.workload, report.seed), &report);
             let is_last = number + 1 == self.test_count && !self.check_determinism;
             verdict::print_one_of(&report, self.format, detail, is_last)?;
             status = status.worst(verdict::exit_status(&report));
-            if self.check_determinism && !matches!(status, ExitStatus::Interrupted { .. }) {
-                status = status.worst(rerun_and_compare(&request, &report, self.format)?);
+            if let Some(logs) = logs.filter(|_| !matches!(status, ExitStatus::Interrupted { .. })) {
+                status = status.worst(rerun_and_compare(&request, &report, logs, self.format)?);
             }
             if matches!(status, ExitStatus::Interrupted { .. }) {
                 break;
@@ -181,9 +186,17 @@ pub(super) fn clock(is_virtual: bool) -> ClockKind {
 
 /// Executes a request, and shows its progress unless `is_quiet`.
 pub(super) fn run_on_terminal(request: &Request<'_>, is_quiet: bool) -> Result<Report, CliError> {
+    run_with_log(request, is_quiet, None)
+}
+
+fn run_with_log(
+    request: &Request<'_>,
+    is_quiet: bool,
+    call_log: Option<&CallLog>,
+) -> Result<Report, CliError> {
     let mut terminal =
         if is_quiet { Terminal::quiet(request.plan) } else { Terminal::new(request) };
-    let report = execution::run(request, &mut terminal)?;
+    let report = execution::run_with_log(request, &mut terminal, call_log)?;
     drop(terminal);
     for problem in &report.problems {
         output::note(&format!("warning: {problem}"));
@@ -195,14 +208,27 @@ pub(super) fn run_on_terminal(request: &Request<'_>, is_quiet: bool) -> Result<R
 fn rerun_and_compare(
     request: &Request<'_>,
     first: &Report,
+    logs: CallLogs,
     format: Format,
 ) -> Result<ExitStatus, CliError> {
-    let second = execution::run(request, &mut Terminal::quiet(request.plan))?;
+    let second =
+        execution::run_with_log(request, &mut Terminal::quiet(request.plan), Some(&logs.second))?;
+    if let status @ ExitStatus::Interrupted { .. } = verdict::exit_status(&second) {
+        return Ok(status);
+    }
+    let calls = match logs.compare(&first.directory) {
+        Ok(difference) => difference.map(|difference| difference.to_string()),
+        Err(error) => Some(format!("Not all system calls could be compared: {error}.\n")),
+    };
     if second.conclusion.trace_hash == first.conclusion.trace_hash {
         format.print_prose(&format!(
             "A second run with seed {} was the same, event by event.\n",
             request.plan.seed
         ))?;
+        if let Some(calls) = calls {
+            format
+                .print_prose(&format!("Logs, files and other seeds may still differ.\n{calls}"))?;
+        }
         return Ok(ExitStatus::Valid);
     }
     let compared = first_difference(&first.directory, &second.directory);
@@ -218,6 +244,7 @@ fn rerun_and_compare(
             format!("The two runs differ, and their journals can't be compared: {error}.")
         }
     };
-    format.print_prose(&format!("{text}\n  second run in {}\n", second.directory.display()))?;
+    let (calls, directory) = (calls.unwrap_or_default(), second.directory.display());
+    format.print_prose(&format!("{text}\n{calls}The second run is in {directory}\n"))?;
     Ok(ExitStatus::Invalid)
 }

@@ -2,6 +2,7 @@
 //! shard learns the same.
 //!
 //! - `subject`: the result; `failed`: the runs that were not valid;
+//! - `sample`: the run that shows whether runs repeat;
 //! - `phases`: the points at which episodes attack;
 //! - `baseline`, `profile` and `survey`: the runs of a test program; `targets`: where batches aim;
 //! - `fixtures`: the requests with which that program prepares its data.
@@ -11,6 +12,7 @@ mod failed;
 mod fixtures;
 mod phases;
 pub(crate) mod profile;
+mod sample;
 mod stores;
 mod subject;
 pub(super) mod survey;
@@ -23,6 +25,7 @@ use glomers_world::HAS_SUPERVISOR;
 
 use self::baseline::{ProbeError, baseline};
 use self::failed::FailedProbe;
+use self::sample::{Sample, is_broken};
 #[cfg(test)]
 pub(super) use self::subject::PhasePoints;
 pub use self::subject::Subject;
@@ -57,7 +60,8 @@ pub fn probe(plan: &Plan, limits: &Limits, executor: &Executor<'_>) -> Result<Su
         _ if !HAS_SUPERVISOR => Subject::default(),
         Some((length, run)) => Subject {
             test_length: Some(length),
-            ..survey::survey(plan, &run, limits, restarts, executor)?
+            sample: Some(Sample::of(&run)),
+            ..survey::survey(plan, &run.conclusion, limits, restarts, executor)?
         },
         None if restarts || may_stall => {
             let mut subject = watch_workload(plan, restarts, executor)?;
@@ -71,6 +75,26 @@ pub fn probe(plan: &Plan, limits: &Limits, executor: &Executor<'_>) -> Result<Su
         }
         None => Subject::default(),
     })
+}
+
+/// Whether the first run of a probe differs when it is executed again. If the probe needed no run,
+/// two short ones are compared.
+///
+/// # Errors
+/// If a run can't be executed.
+pub fn is_nondeterministic(
+    plan: &Plan,
+    subject: &Subject,
+    executor: &Executor<'_>,
+) -> Result<bool, ExecuteError> {
+    match &subject.sample {
+        _ if !HAS_SUPERVISOR => Ok(false),
+        Some(sample) => sample.varies(executor),
+        None => {
+            let light = CheckedPlan::new(light_load(plan, Duration::from_secs(LENGTHS_S[0])))?;
+            Sample::of(&Run::execute(light, executor)?).varies(executor)
+        }
+    }
 }
 
 /// Lets the hosts serve a light load, and if it `restarts` them, does so again afterward.
@@ -91,6 +115,7 @@ fn watch_workload(
         let light = CheckedPlan::new(light)?;
         let Finished { conclusion, history } = executor.run(Job::new(&light).with_history())?;
         let run = Run { plan: light, conclusion, record: history };
+        subject.sample.get_or_insert_with(|| Sample::of(&run));
         let account = &run.conclusion.facts.account;
         subject.has_threads |= account.thread_switches >= MIN_SWITCHES;
         for (index, host) in victims.clone() {
@@ -148,9 +173,4 @@ fn violation_before(end: Duration, run: &Run<Vec<Operation>>) -> Option<FailedPr
 /// The times at which operations succeeded.
 fn successes(run: &Run<Vec<Operation>>) -> impl Iterator<Item = Duration> {
     run.record.iter().filter(|it| it.is_ok()).map(|it| Duration::from_nanos(it.time_ns))
-}
-
-/// Whether a longer trial would get no further.
-fn is_broken<T>(Run { conclusion, .. }: &Run<T>) -> bool {
-    conclusion.counts.invoked == 0 || conclusion.is_aborted || !conclusion.facts.exits.is_empty()
 }

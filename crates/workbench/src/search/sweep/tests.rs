@@ -15,6 +15,7 @@ pub(super) fn result(seed: u64, operations: u64, failure: Option<&str>) -> SeedR
         episodes: None,
         excused_exits: Vec::new(),
         commands: Vec::new(),
+        unrepeatable: None,
         recovered_slowly: false,
         allowed_failures: Vec::new(),
         hint: None,
@@ -306,4 +307,14 @@ fn the_next_new_behavior_is_estimated_from_what_was_seen_once() {
     Runs still show new behavior; try more seeds.
     The last seeds showed no new pattern of messages.
     ");
+}
+
+#[test]
+fn the_report_counts_the_seeds_that_may_not_repeat() {
+    let result = |seed| SeedResult {
+        unrepeatable: (seed > 0).then(|| "n0 was preempted".to_owned()),
+        ..result(seed, 1, None)
+    };
+    let details = collect((0..3).map(result), 1).details();
+    assert!(details.contains("2 seeds may not repeat:\n  seed 1: n0 was preempted"), "{details}");
 }

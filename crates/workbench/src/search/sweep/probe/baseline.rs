@@ -7,8 +7,8 @@ use glomers_check::Validity;
 use crate::executor::{ExecuteError, Executor, Job};
 use crate::plan::{ClusterFile, Plan};
 use crate::run::CheckedPlan;
+use crate::search::judge::Run;
 use crate::search::sweep::limits::Limits;
-use crate::verdict::Conclusion;
 use crate::workloads;
 
 /// The length of the test is rounded up to a multiple of this.
@@ -32,7 +32,7 @@ pub enum ProbeError {
 pub fn baseline(
     plan: &Plan,
     executor: &Executor<'_>,
-) -> Result<Option<(Duration, Conclusion)>, ProbeError> {
+) -> Result<Option<(Duration, Run<()>)>, ProbeError> {
     // The constant keeps this code out of the playground's download.
     let Some(mut plan) = workloads::baseline(plan).filter(|_| glomers_world::HAS_SUPERVISOR) else {
         return Ok(None);
@@ -48,7 +48,10 @@ pub fn baseline(
         let length = Duration::from_millis(steps * STEP_MS);
         let runs_twice = plan.operations.as_ref().is_some_and(|planned| planned.len() > 1);
         if length <= plan.time_limit || !runs_twice {
-            return Ok(Some((length, run.conclusion)));
+            return Ok(Some((
+                length,
+                Run { plan: checked, conclusion: run.conclusion, record: () },
+            )));
         }
         // The second execution had no time to start.
         plan.time_limit = length;

@@ -30,7 +30,8 @@ impl TestProfile {
     /// Runs the whole test of a seed's plan without faults, and then with lost requests.
     pub(crate) fn learn(seed: &Plan, executor: &Executor<'_>) -> Result<Self, ProbeError> {
         let plan = Plan { test_rules: BTreeSet::new(), time_limit: DOWNTIME, ..trial::calm(seed) };
-        let Some((_, baseline)) = baseline(&plan, executor)? else { return Ok(Self::default()) };
+        let Some((_, run)) = baseline(&plan, executor)? else { return Ok(Self::default()) };
+        let baseline = run.conclusion;
         let mut profile = Self::of(&baseline);
         let losses = CheckedPlan::new(lost_requests(&profile.probe(&plan), &baseline));
         profile

@@ -13,6 +13,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::failed::FailedProbe;
+use super::sample::Sample;
 use crate::plan::episodes::{Phase, Point};
 use crate::plan::service::{Survey, TestRule};
 use crate::plan::{KillStorage, Plan, PlannedHost};
@@ -48,6 +49,9 @@ pub struct Subject {
     /// The probe's own runs that have failed, although the system must survive their faults.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) failed_runs: Vec<FailedProbe>,
+    /// The probe's first run. It is not stored, because shards need not agree on its hash.
+    #[serde(skip)]
+    pub(crate) sample: Option<Sample>,
 }
 
 /// The points of one phase, in their order.
