@@ -91,7 +91,7 @@ pub enum StartError {
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum StepError {
-    /// The program exceeded its [budget](crate::Program::budget) of CPU time per virtual second.
+    /// The program exceeded its [budget](crate::Program::budget) of CPU time.
     #[error(
         "the program used {:.1} s of CPU time in one second of virtual time; {thread} was \
          {activity}",
@@ -102,8 +102,7 @@ pub enum StepError {
         thread: String,
         /// What the thread was doing, such as `computing` or `making system calls`.
         activity: String,
-        /// The CPU time that the program used in the current second of virtual time. It differs
-        /// from run to run.
+        /// The CPU time that the program used without progress. It differs from run to run.
         cpu_time: Duration,
     },
     /// The step stalled: it took minutes of real time, although the program stayed within its
@@ -117,8 +116,7 @@ pub enum StepError {
     Restless {
         /// The thread that ran last, with its name and id.
         thread: String,
-        /// The CPU time that the program used in the current second of virtual time. It differs
-        /// from run to run.
+        /// The CPU time that the program used without progress. It differs from run to run.
         cpu_time: Duration,
         /// How long the step has taken in real time.
         elapsed: Duration,

@@ -74,7 +74,7 @@
 //! - **The host.** A program that sets the clock changes only its own. Calls that would change the
 //!   real machine fail, and the program lacks the capabilities for them.
 //!
-//! If a program exceeds its [budget](Program::budget) of CPU time per virtual second, the step
+//! If a program exceeds its [budget](Program::budget) of CPU time without progress, the step
 //! fails with an error that names the thread. If a thread blocks in a call that the supervisor does
 //! not intercept, such as opening a named pipe, a watchdog detects that in about 30 ms. The
 //! program's other threads then continue, and a [`Notice`] reports it.
@@ -97,7 +97,8 @@
 //! - **Data races.** Only one thread runs. Threads switch at system calls, in spin loops, and where
 //!   the caller stalls one. Memory is always sequentially consistent.
 //! - **Spinning on memory.** A loop without system calls whose state never repeats, such as one
-//!   that counts, is [preempted](Notice::Preempted) in real time, so the run may not repeat.
+//!   that counts, is [preempted](Notice::Preempted) after 15% of the budget, and sooner when it
+//!   recurs. The run may then not repeat.
 //! - **The processor's own randomness.** RDRAND and RDSEED bypass the kernel. They are hidden from
 //!   CPUID only if the processor can trap that instruction. Reading the time-stamp counter with
 //!   SIGSEGV blocked works, but makes the kernel reset the program's handler for that signal.

@@ -1,6 +1,7 @@
 //! A thread that spins without system calls does not stop other threads or the clock.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use glomers_lockstep::{Notice, Program, StepError};
 
@@ -44,6 +45,27 @@ fn a_loop_that_counts_is_preempted_with_a_notice() {
         let run = run(&spinner("counter"));
         assert_eq!(run.stdout, "done\n");
         assert!(matches!(run.notices[..], [Notice::Preempted { .. }]), "{:?}", run.notices);
+    });
+}
+
+#[test]
+fn a_known_loop_is_preempted_at_once_and_ends_at_the_same_time() {
+    within_limit(|| {
+        let first = run(&spinner("counter"));
+        // An unknown loop would run for hours.
+        let second = run(&spinner("counter").budget(Duration::from_secs(100_000)));
+        // The flag is set after 2 ms.
+        assert_eq!((first.end_ns, second.end_ns), (2_000_000, 2_000_000));
+        assert_eq!(first.counters.loop_stops, second.counters.loop_stops);
+    });
+}
+
+#[test]
+fn a_computation_finishes_although_another_thread_is_ready() {
+    within_limit(|| {
+        let run = run(&spinner("sum").budget(Duration::from_secs(20)));
+        assert_eq!((&*run.stdout, run.end_ns), ("done\n", 2_000_000));
+        assert_eq!(run.notices, []);
     });
 }
 

@@ -1,5 +1,8 @@
 //! A program sees the time that its caller sets.
 
+use std::collections::BTreeSet;
+
+use glomers_lockstep::internal::host::Features;
 use glomers_lockstep::{Notice, Output, Process};
 
 use crate::requirements::skip;
@@ -86,6 +89,24 @@ fn the_time_stamp_counter_follows_virtual_time() {
         return;
     }
     within_limit(|| assert_eq!(run(&behavior("counter")).stdout, "1000000000\n"));
+}
+
+#[test]
+fn a_ticking_counter_advances_by_small_seeded_steps() {
+    if !can_trap_counter() {
+        return;
+    }
+    within_limit(|| {
+        let ticking = Features { has_ticking_counter: true, ..Features::default() };
+        let output = |seed| run(&ticking.apply_to(behavior("counter-steps").seed(seed))).stdout;
+        let steps: BTreeSet<u64> = output(1).lines().map(|line| line.parse().unwrap()).collect();
+        assert!(steps.len() > 32 && steps.iter().all(|it| (1..=64).contains(it)), "{steps:?}");
+        assert_eq!(output(1), output(1));
+        assert_ne!(output(1), output(2));
+        // A loop that only waits for the counter still gets its pauses.
+        let spin = run(&ticking.apply_to(behavior("spin-on-counter")));
+        assert_eq!(spin.end_ns, run(&behavior("spin-on-counter")).end_ns);
+    });
 }
 
 #[test]

@@ -43,8 +43,8 @@ pub struct Limits {
     /// an allowance for each client request. More are a [`MessageStorm`](crate::MessageStorm).
     /// `None` scales the limit with the cluster: 5,000 plus 400 per link.
     pub messages_per_s: Option<u64>,
-    /// Under virtual time, how much CPU time a program may use per second, or in one busy loop,
-    /// before it is killed.
+    /// Under virtual time, how much CPU time a program may use without progress before it is
+    /// killed. Progress is an answer, or a virtual second outside a busy loop.
     pub cpu_time: Duration,
 }
 

@@ -7,6 +7,7 @@
 //! - `stack`: replaces the random bytes that the kernel gave the program;
 //! - `clock_page`: replaces the vDSO, so that reading a clock needs no system call;
 //! - `shortcuts`: makes room for code that answers other frequent calls;
+//! - `java`: an option that Java needs;
 //! - `inbox`: copies a program's file descriptors where `pidfd_getfd` is forbidden.
 
 mod addresses;
@@ -14,6 +15,7 @@ pub(super) mod clock_page;
 pub(super) mod filter;
 pub(super) mod forks;
 pub(super) mod inbox;
+pub(super) mod java;
 pub(super) mod launch;
 mod sanitizers;
 mod shortcuts;

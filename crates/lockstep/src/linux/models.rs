@@ -6,14 +6,17 @@
 //! - `aio`: the contexts of Linux AIO; `handle`: a reference to a real file, whatever its name;
 //! - `machine`: the paths, files, statistics and System V objects of a private machine;
 //! - `rng`: seeded random numbers; `cpu_files`: the files that describe the CPUs;
-//! - `spin`: detects a thread that spins on the clock.
+//! - `counter`: the time-stamp counter;
+//! - `spin`: detects a thread that spins on the clock; `known_loops`: those that were preempted.
 
 pub(super) mod aio;
 pub(super) mod clock;
+pub(super) mod counter;
 pub(super) mod cpu_files;
 pub(super) mod disk;
 pub(super) mod futexes;
 pub(super) mod handle;
+pub(super) mod known_loops;
 pub(super) mod machine;
 pub(super) mod pipes;
 pub(super) mod rng;

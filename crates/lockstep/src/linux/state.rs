@@ -10,6 +10,7 @@
 //! - `stalls`: where threads are to be held in the middle of their work;
 //! - `streams`: standard input and output; `syncs`: the syncs in progress;
 //! - `data_files`: the reads of its own files, and the writes that a fault fails;
+//! - `volumes`: the waits that another machine can end;
 //! - `go_event_loop`, `go_monitor`: save the needless turns of Go's runtime.
 
 mod agenda;
@@ -28,4 +29,5 @@ pub(super) mod syncs;
 pub(super) mod tasks;
 pub(super) mod thread;
 pub(super) mod tree;
+pub(super) mod volumes;
 pub(super) mod wait;

@@ -173,6 +173,17 @@ static void counter(void) {
   printf("%lu\n", ticks() - before);
 }
 
+// Times its own work, as an entropy source does.
+static void counter_steps(void) {
+  for (int i = 0; i < 100; i++) {
+    for (int j = 0; j < 16; j++) ordered_ticks();
+    unsigned long before = ticks();
+    for (volatile int j = 0; j < 1000; j++) {
+    }
+    printf("%lu\n", ordered_ticks() - before);
+  }
+}
+
 static void spin_on_clock(void) {
   while (now() < 1) {
   }
@@ -809,6 +820,7 @@ static const struct {
   void (*run)(void);
 } behaviors[] = {
     {"sleeps", sleeps}, {"clocks", clocks}, {"timeouts", timeouts}, {"timers", timers}, {"counter", counter},
+    {"counter-steps", counter_steps},
     {"spin-on-clock", spin_on_clock}, {"spin-on-yield", spin_on_yield}, {"many-wakeups", many_wakeups},
     {"short-sleeps", short_sleeps}, {"measures-loops", measures_loops}, {"every-clock", every_clock}, {"own-ids", own_ids}, {"spins-from-many-call-sites", spins_from_many_call_sites},
     {"randomness", randomness}, {"cpus", cpus}, {"ids", ids}, {"children", children}, {"waits-by-id", waits_by_id}, {"programs", programs},

@@ -36,10 +36,18 @@ static void share_a_lock(void) {
   flag = 1;
 }
 
+// A tight loop that reads a constant, while another thread could run.
+static void sum_beside_a_thread(void) {
+  static volatile long factor = 3;
+  pthread_create(&(pthread_t){0}, NULL, set_flag_later, NULL);
+  for (volatile long i = 0, sum = 0; i < 150000000; i++) sum ^= i * factor;
+}
+
 int main(int count, char **arguments) {
   const char *name = count > 1 ? arguments[1] : "";
   pthread_t thread;
   if (!strcmp(name, "lock")) share_a_lock();
+  if (!strcmp(name, "sum")) sum_beside_a_thread();
   if (!strcmp(name, "computation")) {
     for (volatile long i = 0; i < 100000000; i++) {
     }

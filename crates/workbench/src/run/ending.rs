@@ -35,7 +35,7 @@ pub enum Ending {
     CpuLimit {
         /// The node.
         node: NodeId,
-        /// The limit per second of virtual time.
+        /// The CPU time that it may use without progress.
         limit: Duration,
     },
     /// Under virtual time, a node was killed in an endless loop.

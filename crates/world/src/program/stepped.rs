@@ -29,10 +29,10 @@ pub trait SteppedProgram: fmt::Debug {
         Vec::new()
     }
 
-    /// Whether data has arrived for the program over the machine's own network since its last step.
-    /// `None` if it does not use that network.
+    /// Whether another program may have ended one of its waits since its last step, through the
+    /// machine's own network or a volume. `None` if it uses neither.
     ///
-    /// The world calls this after each step of another program that uses that network.
+    /// The world calls this after each step of another program that uses one of them.
     fn has_network_news(&self) -> Option<bool> {
         None
     }

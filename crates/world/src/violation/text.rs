@@ -115,8 +115,7 @@ impl ProtocolViolation {
                 escape(reason)
             ),
             ViolationKind::CpuLimit { limit } => format!(
-                "was killed: it used more than {} s of CPU time within one virtual second or in \
-                 one busy loop",
+                "was killed: it used more than {} s of CPU time without making progress",
                 limit.as_secs_f64()
             ),
             ViolationKind::EndlessLoop => {

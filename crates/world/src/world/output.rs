@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use glomers_lockstep::internal::host::Hosting;
 use glomers_protocol::Envelope;
 
-use crate::ids::HostIndex;
+use crate::ids::{HostIndex, HostRole};
 use crate::program::{Line, LineSplitter};
 use crate::violation::ViolationKind;
 use crate::world::World;
@@ -102,6 +103,12 @@ impl World {
             (*self.network.endpoint(host).name() != *envelope.src).then_some(&*envelope.src);
         if let Some(claimed_src) = claimed_src.filter(|name| name.len() > MAX_NAME_BYTES) {
             return Err(ViolationKind::name_too_long(claimed_src.len(), MAX_NAME_BYTES));
+        }
+        if let Some(process) = self.hosts[host.slot()].lockstep_mut()
+            && let Some(dest) = self.network.find(&envelope.dest)
+            && self.network.endpoint(dest).role == HostRole::Client
+        {
+            process.record_reply();
         }
         self.send(host, claimed_src, &envelope.dest, None, BodyText::Parsed(envelope.body), None)
             .map_err(|UnknownDestination| ViolationKind::unknown_destination(&envelope.dest))

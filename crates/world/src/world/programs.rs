@@ -29,7 +29,7 @@ use crate::world::turn::Timer;
 /// that is a violation.
 const CLOSED_STREAM_GRACE: Duration = Duration::from_millis(200);
 /// How long programs under virtual time take to notice data sent over the machine's own network,
-/// bypassing the world's.
+/// bypassing the world's, or a change in a volume.
 const LOCAL_NETWORK_LATENCY: Duration = Duration::from_micros(50);
 /// With [`Startup::Staggered`], programs start at least this far apart, so that their start times
 /// differ even in milliseconds. Each waits up to this much longer, at random.
@@ -48,9 +48,9 @@ pub(crate) struct Programs {
     pub(crate) work: u64,
     /// A reusable buffer for one program's output.
     pub(crate) output: Vec<u8>,
-    /// Whether a program that uses the machine's own network has been stepped or killed since the
-    /// others were last checked for incoming data.
-    has_used_network: bool,
+    /// Whether a program that uses the machine's own network or a volume has been stepped or killed
+    /// since the others were last checked for news.
+    may_have_news: bool,
     /// The earliest time at which the next program may start.
     next_start: Time,
     /// The machine of the programs that start next.
@@ -248,9 +248,9 @@ impl World {
         true
     }
 
-    /// Schedules a step of each program that has received data over the machine's own network.
-    pub(crate) fn wake_socket_readers(&mut self) {
-        if !std::mem::take(&mut self.programs.has_used_network) {
+    /// Schedules a step of each program that has news from the machine's own network or a volume.
+    pub(crate) fn wake_programs_with_news(&mut self) {
+        if !std::mem::take(&mut self.programs.may_have_news) {
             return;
         }
         let latest = self.clock.now() + LOCAL_NETWORK_LATENCY;
@@ -301,7 +301,7 @@ impl World {
                 self.programs.failed_writes.insert(host, count);
             }
         }
-        self.programs.has_used_network |= stepped.has_network_news().is_some();
+        self.programs.may_have_news |= stepped.has_network_news().is_some();
         self.records.log(
             now,
             self.network.endpoint(host),
@@ -399,7 +399,7 @@ impl World {
     pub(crate) fn end_program(&mut self, host: HostIndex) {
         let Some(program) = self.hosts[host.slot()].program_mut() else { return };
         let Engine::Stepped(stepped) = &mut program.engine else { return self.end_process(host) };
-        self.programs.has_used_network |= stepped.has_network_news().is_some();
+        self.programs.may_have_news |= stepped.has_network_news().is_some();
         if let Err(error) = stepped.kill_at(self.clock.now()) {
             let description = format!(
                 "a power failure could not be simulated, so its files may not be those that a \

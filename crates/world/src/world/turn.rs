@@ -72,7 +72,7 @@ impl World {
         // these in one step.
         let now = self.clock.now();
         let has_acted = self.handle_next(now) || self.step_programs() || {
-            self.wake_socket_readers();
+            self.wake_programs_with_news();
             self.handle_next(until)
         };
         if has_acted {

@@ -14,8 +14,8 @@ pub(crate) struct RunLimitArguments {
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) message_limit: Option<u64>,
 
-    /// Maximum CPU time of a node per virtual second, or in one busy loop. A node that exceeds it
-    /// is killed. The default is 10, and a node that is starting gets six times the limit.
+    /// Maximum CPU time of a node without progress, such as a reply. A node that exceeds it is
+    /// killed. The default is 10, and a node that is starting gets six times the limit.
     #[arg(long, value_name = "TIME", value_parser = values::positive_seconds)]
     pub(crate) cpu_limit: Option<Duration>,
 }

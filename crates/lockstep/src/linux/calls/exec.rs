@@ -13,6 +13,7 @@ use rustix::fs::{Access, access};
 
 use super::lookup::{self, PathArgument};
 use crate::linux::kernel::{Result, errno_of};
+use crate::linux::loader::java;
 use crate::linux::models::machine::outside::is_cache;
 use crate::linux::models::machine::paths::{Intent, Resolved, as_path};
 use crate::linux::state::go_event_loop;
@@ -47,7 +48,9 @@ pub(super) fn exec(tree: &mut Tree, request: &mut Request, argument: PathArgumen
         is_moved |= program.is_moved;
         words.splice(..0, line);
     }
-    if !is_moved {
+    if let Some(option) = java::option_for(&tree.program, as_path(&program.real)) {
+        words.insert(1, option.into());
+    } else if !is_moved {
         return Ok(Action::Exec);
     }
     // A process is named after the last part of the path that the kernel gets.

@@ -4,20 +4,17 @@
 use nix::libc;
 
 use super::flow::{Failure, Flow, Handled};
-use super::{dispatch, loops, stalls};
+use super::{dispatch, instructions, loops, stalls};
 use crate::linux::calls::buffers::{Layout, Transfer};
 use crate::linux::kernel::arch::{HIDES_FIRST_ARGUMENT, Registers, Sysno, TrappedInstruction};
 use crate::linux::kernel::call::Call;
 use crate::linux::kernel::procfs::STOP_SIGNALS;
 use crate::linux::kernel::ptrace::{self, SignalInfo, Until, only};
 use crate::linux::kernel::{Id, optional, procfs, sys, watchdog};
-use crate::linux::models::spin::SPIN_LIMITS;
 use crate::linux::state::jobs;
 use crate::linux::state::signals::as_seen;
-use crate::linux::state::spinning::begin_pause;
 use crate::linux::state::thread::Resume;
 use crate::linux::state::tree::Tree;
-use crate::linux::state::wait::{Event, Wait};
 
 pub(super) fn on_signal(tree: &mut Tree, id: Id, signal: i32) -> Handled {
     let tid = tree.tasks.thread(id).tid;
@@ -31,7 +28,7 @@ pub(super) fn on_signal(tree: &mut Tree, id: Id, signal: i32) -> Handled {
     if signal == libc::SIGSEGV && info.sender().is_none() {
         let registers = Registers::of(tid)?;
         if let Some(instruction) = TrappedInstruction::at(tid, &registers)? {
-            return emulate(tree, id, instruction, registers);
+            return instructions::emulate(tree, id, instruction, registers);
         }
     }
     if only(signal) & STOP_SIGNALS != 0 && procfs::dispositions(tid).stopping & only(signal) != 0 {
@@ -73,28 +70,6 @@ fn forward_to_first_thread(tree: &mut Tree, id: Id, info: SignalInfo) -> bool {
     sys::kill_thread(first.tid, first.tid, info.signal);
     tree.signals.note_sent();
     true
-}
-
-/// The time-stamp counter advances by one per virtual nanosecond.
-fn emulate(
-    tree: &mut Tree,
-    id: Id,
-    instruction: TrappedInstruction,
-    registers: Registers,
-) -> Handled {
-    let thread = tree.tasks.thread_mut(id);
-    let (tid, site) = (thread.tid, (registers.instruction(), registers.stack()));
-    if instruction.reads_counter()
-        && let Some(pause) = thread.spin.counter.observe(site, SPIN_LIMITS)
-    {
-        // The thread repeats the instruction after the pause.
-        let wait = Wait::for_event(Event::Pause).retried_at(Some(begin_pause(tree, pause)));
-        loops::park(tree, id, wait);
-        return Ok(Flow::Stopped);
-    }
-    instruction.emulate(tid, registers, tree.clock.monotonic_ns())?;
-    ptrace::resume(tid, Until::Trap)?;
-    Ok(Flow::Runs(id))
 }
 
 /// The watchdog has found the thread blocked in the kernel, or running for long.

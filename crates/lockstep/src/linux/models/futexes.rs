@@ -97,6 +97,12 @@ impl Futexes {
         count
     }
 
+    /// The threads whose words are known to be in a shared mapping, oldest first.
+    pub(crate) fn waiters_in_shared_memory(&self) -> impl Iterator<Item = Id> {
+        let shared = self.0.iter().filter(|it| matches!(it.word.location.get(), Some(Some(_))));
+        shared.map(|waiter| waiter.thread)
+    }
+
     /// The addresses of the private words on which threads wait, oldest first, up to a limit.
     pub(crate) fn private_addresses(&self, space: AddressSpace, limit: usize) -> Vec<u64> {
         let words = self.0.iter().map(|waiter| &waiter.word);

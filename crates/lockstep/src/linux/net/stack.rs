@@ -72,6 +72,10 @@ pub(crate) struct Stack {
     looped: VecDeque<(ConnectionId, SocketEvent)>,
     /// Whether a socket of the program may have become ready.
     pub(crate) has_news: bool,
+    /// How many writes and datagrams of other machines the program has not followed with a send.
+    unanswered: u64,
+    /// Whether it has made such a send, until the supervisor renews its budget.
+    pub(crate) has_answered: bool,
     /// Whether a call failed because the supervisor had no descriptor left.
     pub(crate) is_exhausted: bool,
     /// The limits that were reached, until the supervisor records them.
@@ -101,6 +105,8 @@ impl Stack {
             outgoing_bytes: 0,
             looped: VecDeque::new(),
             has_news: false,
+            unanswered: 0,
+            has_answered: false,
             is_exhausted: false,
             notices: Vec::new(),
         })
@@ -257,6 +263,9 @@ impl Stack {
             Route::Loopback(peer) => self.looped.extend(peer.map(|peer| (peer, event))),
             Route::NameServer => self.looped.push_back((event.connection(), event)),
             Route::Network => {
+                if matches!(event, Data { .. }) {
+                    self.count_send();
+                }
                 let id = event.connection();
                 match (self.events.iter_mut().rfind(|last| last.connection() == id), event) {
                     (Some(Data { bytes, .. }), Data { bytes: more, .. }) => bytes.extend(more),
@@ -267,6 +276,12 @@ impl Stack {
                 }
             }
         }
+    }
+
+    /// Each arrival makes one send an answer, so a loop that only sends makes no progress.
+    fn count_send(&mut self) {
+        self.has_answered |= self.unanswered > 0;
+        self.unanswered = self.unanswered.saturating_sub(1);
     }
 
     /// Passes the events of connections within this machine to their other ends.

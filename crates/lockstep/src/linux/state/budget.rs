@@ -1,4 +1,5 @@
-//! Limits the CPU time that a program may use per second of virtual time.
+//! Limits the CPU time that a program may use without progress: a second of virtual time, or an
+//! answer to another host.
 //!
 //! A limit per step would miss a loop that waits for a few microseconds now and then, as an
 //! allocating loop does in a runtime with a garbage collector. A program that spins without a rest
@@ -29,6 +30,8 @@ const UNMETERED_FRACTION: u32 = 20;
 #[derive(Debug)]
 pub(crate) struct Budget {
     pub(crate) limit: Duration,
+    /// Whether the program has answered a request since the last check.
+    pub(crate) has_answered: bool,
     /// `None` if the next step begins a new window.
     window_start_ns: Option<u64>,
     /// The total CPU time of the program's processes when the window began.
@@ -55,6 +58,7 @@ impl Budget {
         let now = Stopwatch::start();
         Budget {
             limit,
+            has_answered: false,
             window_start_ns: None,
             program_before: Duration::ZERO,
             ended: Duration::ZERO,
@@ -77,14 +81,24 @@ impl Budget {
         let lasted = self.window_start_ns.map(|start_ns| Duration::from_nanos(now_ns - start_ns));
         if lasted.is_none_or(|lasted| lasted >= WINDOW) {
             let is_restless = spinning_since_ns.is_some_and(|ns| Some(ns) <= self.window_start_ns);
-            self.carried = match lasted.filter(|_| is_restless) {
+            let carried = match lasted.filter(|_| is_restless) {
                 Some(lasted) => self.used(tasks).saturating_sub(lasted),
                 None => Duration::ZERO,
             };
-            (self.window_start_ns, self.forgiven) = (Some(now_ns), Duration::ZERO);
-            self.program_before = self.program_cpu_time(tasks);
-            (self.supervisor, self.bound) = (Duration::ZERO, self.carried);
+            self.window_start_ns = Some(now_ns);
+            self.count_from(tasks, carried);
         }
+        self.start_stopwatches();
+    }
+
+    /// Forgets the CPU time so far, except for `carried`.
+    fn count_from(&mut self, tasks: &Tasks, carried: Duration) {
+        self.program_before = self.program_cpu_time(tasks);
+        (self.supervisor, self.supervisor_before_step) = (Duration::ZERO, None);
+        (self.carried, self.bound, self.forgiven) = (carried, carried, Duration::ZERO);
+    }
+
+    fn start_stopwatches(&mut self) {
         self.step = Stopwatch::start();
         self.since_bound = self.step;
         self.meter_supervisor(self.bound);
@@ -117,6 +131,13 @@ impl Budget {
 
     /// Fails if the budget is used up, or if the step has stalled.
     pub(crate) fn check(&mut self, tasks: &Tasks, running: Option<Id>) -> Result<(), StepError> {
+        // Renewing costs system calls, so it is skipped while the budget is nearly full.
+        if std::mem::take(&mut self.has_answered)
+            && self.bound + self.since_bound.elapsed() >= self.limit / UNMETERED_FRACTION
+        {
+            self.count_from(tasks, Duration::ZERO);
+            self.start_stopwatches();
+        }
         let is_over_budget = self.remaining(tasks).is_zero();
         let elapsed = self.step.elapsed();
         if !is_over_budget && elapsed <= self.limit.saturating_add(OVERLOAD) {

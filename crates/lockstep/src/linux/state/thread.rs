@@ -1,7 +1,9 @@
 //! The state of one thread, and of one process.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 use std::os::fd::OwnedFd;
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::request::Request;
@@ -10,6 +12,7 @@ use crate::linux::kernel::arch::{DebugRegisters, Registers};
 use crate::linux::kernel::ptrace::{SignalInfo, Signals, Status};
 use crate::linux::kernel::{Id, Tid};
 use crate::linux::models::futexes::AddressSpace;
+use crate::linux::models::known_loops::KnownLoop;
 use crate::linux::models::spin::SpinDetector;
 
 /// The number of a thread's calls that are kept for reports.
@@ -55,8 +58,7 @@ pub(crate) struct Thread {
 pub(crate) struct ThreadSpin {
     /// Its clock reads, yields and empty polls.
     pub(crate) clock: SpinDetector,
-    /// Its reads of the time-stamp counter.
-    pub(crate) counter: SpinDetector,
+    pub(crate) counter: CounterReads,
     /// Its other queries, such as whether a file exists.
     pub(crate) queries: SpinDetector,
     pub(crate) empty_polls: u64,
@@ -68,14 +70,31 @@ pub(crate) struct ThreadSpin {
     pub(crate) streak: Option<Streak>,
 }
 
+/// A thread's reads of the time-stamp counter.
+#[derive(Debug, Default)]
+pub(crate) struct CounterReads {
+    pub(crate) detector: SpinDetector,
+    pub(crate) count: u64,
+    /// Whether it was found to compute between two of them.
+    pub(crate) is_timing_work: bool,
+}
+
 /// A thread's run without a trapped call.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug)]
 pub(crate) struct Streak {
+    /// Since its start, or since its last preemption.
     pub(crate) cpu_time: Duration,
     /// The CPU time of its process when the thread was last resumed.
     pub(crate) resumed_at: Duration,
-    /// The value of `cpu_time` at its last preemption.
-    pub(crate) preempted_at: Option<Duration>,
+    pub(crate) preempted_in: Option<PreemptedLoop>,
+}
+
+/// The loop in which a thread has been preempted. Nothing is known about one that is not tight.
+#[derive(Debug, Default)]
+pub(crate) struct PreemptedLoop {
+    pub(crate) known: Option<Arc<KnownLoop>>,
+    /// The memory that it accesses.
+    pub(crate) memory: Vec<Range<u64>>,
 }
 
 /// Every thread is stopped, except the one that is running and those in the kernel.

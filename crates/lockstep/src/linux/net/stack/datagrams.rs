@@ -110,6 +110,7 @@ impl Stack {
         self.outgoing_bytes += charge(datagram.bytes.len());
         let has_room = self.outgoing_bytes <= MAX_OUTGOING_BYTES;
         self.outgoing.extend(has_room.then_some(datagram));
+        self.count_send();
         Ok(has_room)
     }
 
@@ -146,6 +147,7 @@ impl Stack {
             return Err(DatagramError::Refused);
         }
         let [local, remote] = self.inbound(datagram.destination, datagram.source);
+        self.unanswered += 1;
         self.enqueue_datagram(remote, local, &datagram.bytes)
     }
 

@@ -7,7 +7,7 @@ use nix::libc;
 
 use super::Stack;
 use crate::linux::kernel::sockets;
-use crate::linux::net::socket::{Connection, Inode, Input, Phase, State};
+use crate::linux::net::socket::{Connection, Inode, Input, Phase, Route, State};
 use crate::linux::net::wire;
 use crate::net::{Arrival, ConnectionError, ConnectionId, SocketEvent, Tuning};
 use crate::outcome::Notice;
@@ -109,6 +109,7 @@ impl Stack {
         match arrival {
             Arrival::Accepted => {}
             Arrival::Data(bytes) => {
+                self.unanswered += u64::from(matches!(connection.route, Route::Network));
                 connection.inbound.extend(bytes);
                 self.flush(id);
             }

@@ -1,0 +1,35 @@
+//! A program as one host among the others of a run.
+
+use crate::Program;
+
+/// Behavior that a [`Program`] lacks by default.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Features {
+    /// Each read of the time-stamp counter advances it by a small, seeded step.
+    pub has_ticking_counter: bool,
+    /// A Java thread waits while its hot code is compiled.
+    pub awaits_java_compiler: bool,
+    /// What another machine does in a volume is [news](crate::Process::has_news).
+    pub watches_volumes: bool,
+    /// A thread is preempted later, and its pauses grow more slowly. A loop that really waits then
+    /// costs more real time.
+    pub allows_long_computations: bool,
+}
+
+impl Features {
+    /// Replaces the features of a program.
+    #[must_use]
+    pub fn apply_to(self, program: Program) -> Program {
+        Program { features: self, ..program }
+    }
+}
+
+/// What a run needs from the [`Process`](crate::Process) of a host.
+pub trait Hosting {
+    /// Whether it has volumes, and [watches](Features::watches_volumes) them.
+    fn watches_volumes(&self) -> bool;
+
+    /// Records that it has printed a reply to a client. That renews its [budget](Program::budget),
+    /// unless one of its threads is spinning.
+    fn record_reply(&mut self);
+}
