@@ -8,10 +8,12 @@ use nix::sys::signal::Signal;
 use crate::support::{Sandbox, eventually_within, has_virtual_time, program, send};
 
 /// A node that echoes wrongly and creates the file `started`. If the file that its argument names
-/// exists, it creates `spinning` instead, and computes forever.
+/// exists, it creates `spinning` instead, and computes forever. Outside the probe, whose seed is 0,
+/// it also creates `seeded`.
 const NODE: &str = r#"#!/bin/sh
 if [ -e "SANDBOX/$1" ]; then : > SANDBOX/spinning; while :; do :; done; fi
 : > SANDBOX/started
+if [ "$GLOMERS_NODE_SEED" != 0 ]; then : > SANDBOX/seeded; fi
 exec HOSTILE wrong-echo
 "#;
 
@@ -68,14 +70,14 @@ fn a_signal_ends_every_search_without_a_verdict() {
     let cases = [
         (
             &one,
-            format!("sweep --fixed --jobs 1 --bin ./node {long}"),
-            "started",
+            format!("sweep --fixed --seeds 1..101 --jobs 1 --bin ./node {long}"),
+            "seeded",
             "0 valid, 0 invalid, 0 unknown, 100 not run",
         ),
         (
             &one,
-            format!("sweep --fixed --jobs 3 --bin ./node {long}"),
-            "started",
+            format!("sweep --fixed --seeds 1..101 --jobs 3 --bin ./node {long}"),
+            "seeded",
             "0 valid, 0 invalid, 0 unknown, 100 not run",
         ),
         (
@@ -116,7 +118,7 @@ fn a_signal_ends_every_search_without_a_verdict() {
     for (sandbox, line, awaited, expected) in cases {
         for (signal, status) in [(Signal::SIGINT, 130), (Signal::SIGTERM, 143)] {
             println!("{signal} to glomers {line}");
-            for file in ["started", "spinning", "small.txt"] {
+            for file in ["started", "seeded", "spinning", "small.txt"] {
                 let _ = fs::remove_file(sandbox.path().join(file));
             }
             let mut child = sandbox.command(&line).spawn().expect("the workbench starts");
