@@ -142,9 +142,10 @@ static void stop(int number) {
 // Waits for a connection, and compacts after three minutes without one.
 static int await_peer(int listener) {
     if (has("compacts-when-idle")) {
-        time_t since = time(NULL);
-        while (poll(&(struct pollfd){listener, POLLIN, 0}, 1, has("ticks") ? 2 : 1000) == 0)
-            if (time(NULL) - since > 180) compact(), since = time(NULL);
+        time_t since = time(NULL), idle = 0;
+        struct pollfd file = {listener, POLLIN, 0};
+        while (poll(&file, 1, has("ticks") && idle > 20 && idle < 180 ? 1 : 1000) == 0)
+            if ((idle = time(NULL) - since) > 180) compact(), since = time(NULL);
     }
     return accept(listener, NULL, NULL);
 }

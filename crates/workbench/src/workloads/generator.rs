@@ -134,6 +134,7 @@ pub struct Stagger<G> {
     mean_pause_ns: f64,
     due: Time,
     was_blocked: bool,
+    was_silent: bool,
     has_bursts: bool,
     quiet_from: Option<Time>,
     /// When the inner generator may next have an unpaced operation.
@@ -149,6 +150,7 @@ impl<G: Generator> Stagger<G> {
             mean_pause_ns: 1e9 / rate_hz,
             due: Time::ZERO,
             was_blocked: false,
+            was_silent: false,
             has_bursts: false,
             quiet_from: None,
             unpaced_at: None,
@@ -188,6 +190,13 @@ impl<G: Generator> Stagger<G> {
 
 impl<G: Generator> Generator for Stagger<G> {
     fn next(&mut self, context: &mut Context<'_>) -> Next {
+        if context.free.wanted() == Some(Wanted::Nothing) {
+            self.was_silent = true;
+            return Next::WhenFree;
+        }
+        if std::mem::take(&mut self.was_silent) {
+            self.due = self.due.max(context.now + UNPACED_GAP);
+        }
         let calm = context.free.calm;
         if let (Some(quiet), Some(Calm { since, is_final: true })) = (&mut self.quiet_from, calm) {
             *quiet = (*quiet).min(since + AFTER_FAULTS);
@@ -200,8 +209,7 @@ impl<G: Generator> Generator for Stagger<G> {
         if let Some(at) = self.unpaced_at.or((context.now < self.due).then_some(self.due)) {
             return Next::Later(at);
         }
-        let is_silent = context.free.wanted() == Some(Wanted::Nothing);
-        let next = if is_silent { Next::WhenFree } else { self.inner.next(context) };
+        let next = self.inner.next(context);
         match next {
             Next::Operation(_) => {
                 let from = if self.was_blocked { context.now } else { self.due };

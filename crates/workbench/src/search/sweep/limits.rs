@@ -2,6 +2,12 @@
 
 use serde::Serialize;
 
+// The strategies that have episodes, by their names for `--strategy`.
+pub(super) const RECOVERY: &str = "recovery";
+pub(super) const CRASHES: &str = "crashes";
+pub(super) const DISK_ERRORS: &str = "disk-errors";
+pub(super) const COMMANDS: &str = "commands";
+
 /// The options of a plan that a seed may choose. The others stay as the user set them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Swarm {
@@ -86,6 +92,11 @@ impl Limits {
     /// The option that rules out episodes, whose faults and length follow from the cluster.
     pub(super) fn episodes_ruled_out_by(&self) -> Option<&str> {
         self.faults_ruled_out_by.as_deref().or(self.fixes_length.then_some("--time-limit"))
+    }
+
+    pub(super) fn allows_episodes(&self) -> bool {
+        self.episodes_ruled_out_by().is_none()
+            && [RECOVERY, CRASHES, DISK_ERRORS, COMMANDS].iter().any(|name| self.selects(name))
     }
 
     pub(super) fn adds_faults(&self) -> bool {

@@ -3,7 +3,7 @@
 //!
 //! - `subject`: the result; `failed`: the runs that were not valid;
 //! - `sample`: the run that shows whether runs repeat;
-//! - `phases`: the points at which episodes attack;
+//! - `phases`: the points at which episodes attack; `roles`: what each role must survive there;
 //! - `baseline`, `profile` and `survey`: the runs of a test program; `targets`: where batches aim;
 //! - `fixtures`: the requests with which that program prepares its data.
 
@@ -12,6 +12,7 @@ mod failed;
 mod fixtures;
 mod phases;
 pub(crate) mod profile;
+pub(super) mod roles;
 mod sample;
 mod stores;
 mod subject;
@@ -30,7 +31,6 @@ use self::sample::{Sample, is_broken};
 pub(super) use self::subject::PhasePoints;
 pub use self::subject::Subject;
 use super::limits::Limits;
-use super::table::SELECTIONS;
 use crate::executor::{ExecuteError, Executor, Finished, Job};
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, KillStorage, Load, Plan};
@@ -65,9 +65,7 @@ pub fn probe(plan: &Plan, limits: &Limits, executor: &Executor<'_>) -> Result<Su
         },
         None if restarts || may_stall => {
             let mut subject = watch_workload(plan, restarts, executor)?;
-            if limits.episodes_ruled_out_by().is_none()
-                && SELECTIONS.iter().any(|it| limits.selects(it))
-            {
+            if limits.allows_episodes() {
                 subject.phases =
                     phases::survey(without_faults(plan), limits, &mut subject, executor)?;
             }

@@ -14,6 +14,7 @@ use super::promise::is_consensus;
 use super::reruns::learn_templates;
 use super::setup::Setup;
 use super::strategies::{OVERLAP, Strategy};
+use super::swarm::has_final_operations;
 use super::table::coverage::EpisodeCoverage;
 use super::turn::fault_name;
 use super::{Behavior, SeedResult, Verdict};
@@ -204,7 +205,9 @@ impl Seed {
         let witness = run.all_findings().find(|finding| finding.kind.is_some());
         let end = witness.and_then(|finding| finding.operations.iter().max());
         let index = outcomes.iter().rposition(|it| end.is_none_or(|end| it.after_index < *end));
-        if let Some(index) = index.filter(|_| run.failure.is_some()) {
+        // A final read does not show which episode has lost its data.
+        let is_dated = end.is_none() || !has_final_operations(plan);
+        if let Some(index) = index.filter(|_| run.failure.is_some() && is_dated) {
             let episode = plan.episodes.list[index].as_executed(&outcomes[index]);
             result.variation += &format!(". The last one before the failure: {episode}.");
         }

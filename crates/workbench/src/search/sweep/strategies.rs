@@ -14,8 +14,8 @@ mod stalls;
 
 use std::collections::BTreeMap;
 
+use super::limits::RECOVERY;
 use super::setup::{Reason, Setup};
-use super::table::RECOVERY;
 use super::turn::{Draft, Turn};
 use crate::plan::service::Survey;
 use crate::search::trial::Trial;

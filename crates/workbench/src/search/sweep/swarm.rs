@@ -215,7 +215,7 @@ pub(super) fn needs_calm_period(plan: &Plan) -> bool {
         && !has_final_operations(plan)
 }
 
-fn has_final_operations(plan: &Plan) -> bool {
+pub(super) fn has_final_operations(plan: &Plan) -> bool {
     workloads::of(plan).is_ok_and(|workload| (workload.build)(plan).final_generator.is_some())
 }
 

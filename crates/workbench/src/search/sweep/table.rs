@@ -3,25 +3,17 @@
 //! A row is a kind of event in a phase, and a column is a strike. The episodes of a cell differ in
 //! their point. Four strategies divide the cells among them.
 //!
-//! - `promises`: the phases and strikes that a role must survive;
 //! - `ranking`: the order of the episodes; `coverage`: which were tried.
 
 pub(crate) mod coverage;
-pub(super) mod promises;
 mod ranking;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::limits::Limits;
+use super::limits::{COMMANDS, CRASHES, DISK_ERRORS, Limits, RECOVERY};
 use super::probe::Subject;
 use crate::plan::Plan;
 use crate::plan::episodes::{Episode, EventKind, Phase, Strike};
-
-pub(super) const RECOVERY: &str = "recovery";
-pub(super) const CRASHES: &str = "crashes";
-pub(super) const DISK_ERRORS: &str = "disk-errors";
-pub(super) const COMMANDS: &str = "commands";
-pub(super) const SELECTIONS: [&str; 4] = [RECOVERY, CRASHES, DISK_ERRORS, COMMANDS];
 
 /// A boot costs more than an episode, so each seed has several.
 pub(super) const EPISODES_PER_SEED: usize = 6;

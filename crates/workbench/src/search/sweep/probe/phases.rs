@@ -6,6 +6,7 @@ use std::time::Duration;
 use glomers_world::Latency;
 
 use super::failed::FailedProbe;
+use super::roles::Role;
 use super::subject::{PhasePoints, Subject};
 use crate::executor::{ExecuteError, Executor};
 use crate::plan::episodes::{Episode, Episodes, EventKind, Outcome, Phase, Point};
@@ -14,7 +15,6 @@ use crate::run::CheckedPlan;
 use crate::run::nemeses::ADVERSARY;
 use crate::search::judge::Run;
 use crate::search::sweep::limits::Limits;
-use crate::search::sweep::table::promises::Role;
 
 const NODES: usize = 3;
 const CLIENTS_PER_NODE: usize = 5;

@@ -4,14 +4,14 @@ use super::{Strategy, selection};
 use crate::plan::PlannedHost;
 use crate::plan::service::Survey;
 use crate::run::nemeses::{AIMED_AT_COMMANDS, KILL, OPERATOR};
+use crate::search::sweep::limits;
 use crate::search::sweep::promise::is_consensus;
 use crate::search::sweep::setup::{Reason, Setup, require, unless_ruled_out};
-use crate::search::sweep::table;
 use crate::search::sweep::turn::{Draft, Turn, describe_faults};
 use crate::search::trial::{Action, Outage, Trial};
 
 pub(super) const STRATEGY: Strategy = Strategy {
-    name: table::COMMANDS,
+    name: limits::COMMANDS,
     weight: 8,
     is_favored: |_| false,
     does: "runs operator commands, and aims kills, pauses and faults of the network into them",
@@ -19,7 +19,7 @@ pub(super) const STRATEGY: Strategy = Strategy {
     effects: &[OPERATOR],
     applies,
     trials: Some(trials),
-    plan: |turn| selection::plan_or(turn, table::COMMANDS, at_random),
+    plan: |turn| selection::plan_or(turn, limits::COMMANDS, at_random),
 };
 
 /// What happens to the host of an operator command. Kills have the most moments to choose from.

@@ -5,13 +5,13 @@ use std::time::Duration;
 use super::{Strategy, selection};
 use crate::plan::Plan;
 use crate::run::nemeses::{KILL, STALL};
+use crate::search::sweep::limits;
 use crate::search::sweep::promise::{is_accepted, is_consensus};
 use crate::search::sweep::setup::Setup;
-use crate::search::sweep::table;
 use crate::search::sweep::turn::{Draft, POWER_FAILURE, Turn, describe_faults};
 
 pub(super) const STRATEGY: Strategy = Strategy {
-    name: table::CRASHES,
+    name: limits::CRASHES,
     weight: 2,
     is_favored: |_| false,
     does: "kills nodes or cuts their power, while they work, start, stop or are idle",
@@ -19,7 +19,7 @@ pub(super) const STRATEGY: Strategy = Strategy {
     effects: &[KILL, POWER_FAILURE],
     applies: |setup| setup.has_files_for(&[KILL]),
     trials: None,
-    plan: |turn| selection::plan_or(turn, table::CRASHES, at_random),
+    plan: |turn| selection::plan_or(turn, limits::CRASHES, at_random),
 };
 
 /// The range of the mean time between two kills.

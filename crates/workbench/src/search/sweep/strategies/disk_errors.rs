@@ -3,12 +3,12 @@
 use super::crashes::crash_test;
 use super::{Strategy, selection};
 use crate::run::nemeses::{DISK_ERRORS, KILL};
+use crate::search::sweep::limits;
 use crate::search::sweep::setup::{Reason, Setup, require};
-use crate::search::sweep::table;
 use crate::search::sweep::turn::{Draft, Turn};
 
 pub(super) const STRATEGY: Strategy = Strategy {
-    name: table::DISK_ERRORS,
+    name: limits::DISK_ERRORS,
     weight: 2,
     is_favored: |_| false,
     does: "fails a change of a node's files, and then restarts the node",
@@ -16,7 +16,7 @@ pub(super) const STRATEGY: Strategy = Strategy {
     effects: &DISK_ERRORS,
     applies,
     trials: None,
-    plan: |turn| selection::plan_or(turn, table::DISK_ERRORS, at_random),
+    plan: |turn| selection::plan_or(turn, limits::DISK_ERRORS, at_random),
 };
 
 const WRITE: &str = DISK_ERRORS[0];

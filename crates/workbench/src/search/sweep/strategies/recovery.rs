@@ -1,9 +1,9 @@
 //! A second fault during a cluster's recovery from the first, and aimed faults of the network.
 
 use super::{Strategy, selection};
+use crate::search::sweep::limits::RECOVERY;
 use crate::search::sweep::promise;
 use crate::search::sweep::setup::{Reason, Setup, require, unless_ruled_out};
-use crate::search::sweep::table::RECOVERY;
 use crate::search::sweep::turn::{Draft, Turn};
 
 pub(super) const STRATEGY: Strategy = Strategy {

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use glomers_check::internal::CompactSort;
 
-use super::promises::Role;
 use super::why_empty;
 use crate::plan::Plan;
 use crate::plan::episodes::{Episode, EventKind, Phase, Point, Strike};
 use crate::search::sweep::limits::Limits;
 use crate::search::sweep::probe::Subject;
+use crate::search::sweep::probe::roles::Role;
 
 /// Replicas commonly send 64 to 1,000 entries at once, or keep that many in memory. Each backlog
 /// has its rank.
@@ -61,7 +61,7 @@ impl Class {
     fn penalty(self, phase: &Phase) -> usize {
         match (phase, self) {
             (Phase::Rejoin | Phase::Restart, _)
-            | (Phase::Routine, Self::Data)
+            | (Phase::Routine | Phase::Stop | Phase::Idle, Self::Data)
             | (_, Self::Procedure) => 0,
             (Phase::Failover, Self::Protocol(_)) => 2,
             _ => 5,

@@ -1,10 +1,10 @@
-use super::promises::Role;
 use super::*;
 use crate::plan::ClusterFile;
 use crate::plan::episodes::Point;
 use crate::search::sweep::Swarm;
 use crate::search::sweep::campaign::Campaign;
 use crate::search::sweep::probe::PhasePoints;
+use crate::search::sweep::probe::roles::Role;
 
 const EVENTS: [EventKind; 4] =
     [EventKind::Request, EventKind::Change, EventKind::Send, EventKind::Log];

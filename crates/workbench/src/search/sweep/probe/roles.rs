@@ -1,10 +1,10 @@
 //! The phases and strikes that the hosts of a role promise to survive.
 
+use super::subject::Subject;
 use crate::plan::episodes::{Episode, Phase, Strike};
 use crate::plan::{Plan, PlannedHost};
 use crate::run::cluster::DiskFault;
 use crate::run::nemeses::STALL;
-use crate::search::sweep::probe::Subject;
 use crate::search::sweep::promise::replicas;
 
 pub(in crate::search::sweep) struct Role {
@@ -17,7 +17,7 @@ pub(in crate::search::sweep) struct Role {
     /// Whether its hosts replace each other.
     is_replicated: bool,
     /// Whether a majority can also do without one of them.
-    pub(super) has_spares: bool,
+    pub(in crate::search::sweep) has_spares: bool,
 }
 
 impl Role {
@@ -59,7 +59,7 @@ impl Role {
     }
 
     /// Whether it must survive the strike of an episode in one of those phases.
-    pub(super) fn survives(&self, episode: &Episode) -> bool {
+    pub(in crate::search::sweep) fn survives(&self, episode: &Episode) -> bool {
         let accepts = |fault| self.host.accepts(fault);
         // Other nodes may be written for a reliable network.
         let tolerates = |fault| (self.is_server || self.is_replicated) && accepts(fault);
