@@ -254,7 +254,7 @@ fn a_larger_suite_takes_no_more_seeds() {
 #[test]
 fn every_episode_gets_a_seed_and_kills_only_durable_hosts() {
     let mut count = 0;
-    for case in 0..60 {
+    for case in 0..150 {
         let (plan, limits, subject) = any_case(case);
         let limits = Limits { strategies: vec!["recovery".into()], ..limits };
         let may_kill = !subject.durable_roles.is_empty() && plan.hosts()[0].accepts("kill");
