@@ -37,6 +37,8 @@ pub(super) fn write(tree: &mut Tree, request: &mut Request, layout: Layout) -> O
             write_in_parts(tree, request, layout, true)
         }
         (libc::S_IFSOCK, _) => write_in_parts(tree, request, layout, false),
+        // A terminal restarts a write if a signal is pending.
+        (libc::S_IFCHR, _) => Ok(Action::ExecuteUndisturbed),
         // The kernel would add to the expirations of the timer.
         (0, Layout::Buffer | Layout::Vector) if timers::is_timer(tree, request, request.int(0)) => {
             Err(Errno::EINVAL.into())
