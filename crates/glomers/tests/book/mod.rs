@@ -37,8 +37,7 @@ fn all_pages() -> Vec<Page> {
     let mut paths = files(&root().join("docs/src"), "md");
     let crates = fs::read_dir(root().join("crates")).expect("the crates are there");
     paths.extend(crates.map(|directory| directory.expect("readable").path().join("README.md")));
-    let others = ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "ARCHITECTURE.md", "SECURITY.md"];
-    paths.extend(others.map(|name| root().join(name)));
+    paths.extend(files(root(), "md"));
     paths.extend(["bench/README.md", "nodes/first-steps/README.md"].map(|name| root().join(name)));
     paths.iter().map(|path| Page::read(path)).collect()
 }
