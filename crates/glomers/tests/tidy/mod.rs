@@ -239,7 +239,7 @@ fn the_map_of_the_code_is_true() {
         });
         assert!(is_defined, "ARCHITECTURE.md says that {file} defines {name}, which it does not");
     }
-    assert!(entries > 30, "only {entries} entries of the map were found");
+    assert!(entries >= 15, "only {entries} entries of the map were found");
 }
 
 /// The walks through the code in ARCHITECTURE.md: `Type::function` in `file`.
