@@ -122,7 +122,7 @@ pub(super) fn read(
             }
         }
         let shown = shown.display();
-        if file.has_profiles() || file.project.is_none() {
+        if sources.has_any_from(Source::File) || file.project.is_none() {
             sources.notes.push(format!("Using options from {shown}, profile {profile}"));
         }
         let added = file.project.map(|project| project.add_to(sources)).unwrap_or_default();

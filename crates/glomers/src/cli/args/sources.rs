@@ -220,7 +220,12 @@ impl Sources {
 
     /// Whether the command names a challenge, whose official options then apply.
     pub(crate) fn has_challenge(&self) -> bool {
-        self.entries.iter().any(|entry| entry.source == Source::Challenge)
+        self.has_any_from(Source::Challenge)
+    }
+
+    /// Whether any option has its value from this source.
+    pub(super) fn has_any_from(&self, source: Source) -> bool {
+        self.entries.iter().any(|entry| entry.source == source)
     }
 
     pub(super) fn command(&self) -> &Command {

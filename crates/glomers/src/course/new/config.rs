@@ -1,13 +1,16 @@
-//! A project's `glomers.toml`, which names its challenge and its program.
+//! A project's `glomers.toml`, with its challenge, its program, and the options of `make test`.
 
 use std::fs;
 use std::path::Path;
 
+use glomers_world::HAS_SUPERVISOR;
 use serde_json::json;
 
 use crate::course::challenges::Challenge;
 
 pub(super) const NAME: &str = "glomers.toml";
+/// The default seed of `make test` and `glomers challenge`.
+pub(super) const SEED: u64 = 1;
 
 pub(super) fn text(challenge: &Challenge, program: &str, arguments: &[String]) -> String {
     let moving_on = challenge
@@ -21,7 +24,11 @@ pub(super) fn text(challenge: &Challenge, program: &str, arguments: &[String]) -
          [project]\n\
          {}challenge = \"{}\"\n\
          # What `glomers test`, `sweep` and `challenge` run unless you name a program.\n\
-         bin = {}\n{}",
+         bin = {}\n{}\n\
+         # `glomers challenge` has the same clock and seed as `make test`.\n\
+         [profile.default.challenge]\n\
+         virtual = {HAS_SUPERVISOR}\n\
+         seed = {SEED}\n",
         moving_on.unwrap_or_default(),
         challenge.number,
         json!(program),

@@ -5,7 +5,8 @@ use std::path::Path;
 
 use glomers_workbench::regressions::FOLDER;
 
-use super::{Language, Project, config};
+use super::config::{self, SEED};
+use super::{Language, Project};
 use crate::course::challenges::{self, Challenge};
 
 /// The start of the line that selects the challenge.
@@ -62,7 +63,7 @@ pub(super) fn text(project: &Project<'_>, recipes: &Recipes, arguments: &[String
     };
     format!(
         "# Challenge {number}: {title}\n\
-         #   make test   run the challenge in virtual time, with seed 1\n\
+         #   make test   run the challenge in virtual time, with seed {SEED}\n\
          #   make run    run only its official test, in real time, with a random seed\n\
          {usage}\
          # Add SEED=2 for another seed, or CHALLENGE=NUMBER to override glomers.toml.\n\n\
@@ -74,6 +75,7 @@ pub(super) fn text(project: &Project<'_>, recipes: &Recipes, arguments: &[String
          # Virtual time needs 64-bit Linux. Elsewhere, `make test` runs in real time.\n\
          SYSTEM := $(shell uname -sm | tr ' ' -)\n\
          VIRTUAL := $(if $(filter Linux-x86_64 Linux-aarch64,$(SYSTEM)),--virtual)\n\
+         CLOCK := $(or $(VIRTUAL),--no-virtual)\n\
          # The regression tests that `glomers keep` has saved.\n\
          KEPT := $(if $(VIRTUAL),$(wildcard {FOLDER}/*.txt))\n\n\
          .PHONY: run test{phony}{needs}\n\n\
@@ -81,7 +83,7 @@ pub(super) fn text(project: &Project<'_>, recipes: &Recipes, arguments: &[String
          \t@$(GLOMERS) test $(CHALLENGE)$(if $(SEED), --seed $(SEED)) {node}\n\n\
          test:{needs}\n\
          \t@$(if $(KEPT),$(GLOMERS) replay {FOLDER} {node})\n\
-         \t@$(GLOMERS) challenge $(CHALLENGE) $(VIRTUAL) --seed $(or $(SEED),1) {node}\n\
+         \t@$(GLOMERS) challenge $(CHALLENGE) $(CLOCK) --seed $(or $(SEED),{SEED}) {node}\n\
          {extra}{build}"
     )
 }

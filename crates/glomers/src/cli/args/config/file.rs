@@ -55,10 +55,6 @@ impl File {
         section.cloned().unwrap_or_default()
     }
 
-    pub(super) fn has_profiles(&self) -> bool {
-        !self.profiles.is_empty()
-    }
-
     pub(super) fn require_profile(&self, profile: &str, shown: &Path) -> Result<(), ConfigError> {
         if profile == DEFAULT || self.profiles.contains_key(profile) {
             return Ok(());
