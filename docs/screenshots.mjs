@@ -1,7 +1,7 @@
 // Takes a picture for the README or the book from the page of a run, once its failure has played:
 //   node --experimental-websocket docs/screenshots.mjs NAME URL [TAB]
 //
-// what-happened, the-whole-run (timeline)   challenge 3c with the broken node of getting-started.md, seed 1
+// what-happened, the-whole-run (timeline)   test 3c with the broken node of getting-started.md, seed 1
 // the-cluster                               bug 1 of "Break this Raft", with the leader cut off at 2.5 s
 // connections (timeline)                    the stale read of real-servers.md
 //

@@ -75,7 +75,7 @@ impl Challenge {
         ALL.iter().any(|official| official.number == self.number)
     }
 
-    /// The sweeps that a program must pass after the challenge's runs.
+    /// The sweeps that a program must pass besides the challenge's runs.
     pub(crate) fn search(&self) -> &'static [Sweep] {
         search::of(self.number)
     }

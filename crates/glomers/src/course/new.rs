@@ -55,6 +55,24 @@ impl Language {
         marker.map(|(_, language)| language)
     }
 
+    /// The language of a node, judging by its main file, or else by the files beside it.
+    pub(crate) fn of_program(path: &Path) -> Option<Self> {
+        match path.extension().and_then(|extension| extension.to_str()) {
+            Some("py") => Some(Self::Python),
+            Some("js" | "mjs" | "cjs" | "ts") => Some(Self::JavaScript),
+            Some("java" | "jar") => Some(Self::Java),
+            _ => Self::of_executable(path).or_else(|| Self::of_directory(path.parent()?)),
+        }
+    }
+
+    /// Judges by the marks of a compiler, since an installed program is far from its sources.
+    fn of_executable(path: &Path) -> Option<Self> {
+        let bytes = fs::read(path).ok()?;
+        let marks = [("/rustc/", Self::Rust), (" Go buildinf:", Self::Go)];
+        let is_present = |mark: &str| memchr::memmem::find(&bytes, mark.as_bytes()).is_some();
+        marks.into_iter().find(|(mark, _)| is_present(mark)).map(|(_, language)| language)
+    }
+
     /// Its name for `--language`.
     pub(crate) fn name(self) -> String {
         let value = clap::ValueEnum::to_possible_value(&self).expect("no language is hidden");
@@ -320,4 +338,23 @@ fn java(main: File) -> (Vec<File>, Recipes) {
     ];
     let build = Some("javac -d build *.java".to_owned());
     (files, Recipes { program: "./node.sh".to_owned(), build })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_program_reveals_its_language_outside_a_project() {
+        let scratch = tempfile::tempdir().expect("a scratch directory");
+        for (name, content, language) in [
+            ("echo.mjs", &b""[..], Some(Language::JavaScript)),
+            ("maelstrom-echo", b"\x7fELF\xff Go buildinf:", Some(Language::Go)),
+            ("echo.rb", b"", None),
+        ] {
+            let path = scratch.path().join(name);
+            fs::write(&path, content).expect("writable");
+            assert_eq!(Language::of_program(&path), language, "{name}");
+        }
+    }
 }

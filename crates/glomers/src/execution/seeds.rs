@@ -42,6 +42,18 @@ pub(crate) fn sweep(
     })
 }
 
+/// Runs a plan as it is, without control runs. `executor` must host `program`.
+pub(crate) fn run_one(
+    executor: &Executor<'_>,
+    program: &NodeProgram,
+    plan: &CheckedPlan,
+) -> Result<UnstoredRun, ExecuteError> {
+    let recorder = FileRecorder { program, backlog: &Backlog::default(), is_wanted: &|_| true };
+    let (conclusion, record) =
+        recorder.record(plan, &mut |job, executor| Ok(executor.run(job)?.conclusion), executor)?;
+    Ok(UnstoredRun { seed: plan.seed, run: Run { plan: plan.clone(), conclusion, record } })
+}
+
 struct FileRecorder<'a> {
     program: &'a NodeProgram,
     backlog: &'a Backlog,
@@ -68,6 +80,10 @@ struct Recording {
 impl UnstoredRun {
     pub(crate) fn work(&self) -> u64 {
         work(&self.run.conclusion)
+    }
+
+    pub(crate) fn conclusion(&self) -> &Conclusion {
+        &self.run.conclusion
     }
 
     pub(crate) fn plan(&self) -> &CheckedPlan {

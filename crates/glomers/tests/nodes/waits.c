@@ -1,15 +1,19 @@
-// A node for challenge 3a, with a thread per request. Its argument selects a mistake:
+// A node for challenge 3a, with a thread per request. Its argument selects a behavior:
 //   deadlock  a read and a broadcast take two locks in different orders
 //   polls     a thread wakes up 5,000 times per second
+//   forgets   a broadcast is acknowledged, but not stored
+//   warms-up  broadcasts are refused for the first three seconds
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 static pthread_mutex_t locks[2] = {PTHREAD_MUTEX_INITIALIZER, PTHREAD_MUTEX_INITIALIZER};
 static char values[1 << 16];
-static int deadlocks;
+static int deadlocks, forgets;
+static time_t ready_at;
 
 static char *field(const char *line, const char *key, char *out) {
     sscanf(strstr(line, key) + strlen(key), "%*[: \"]%31[^\",}]", out);
@@ -21,10 +25,13 @@ static void *serve(void *line) {
     int is_read = !strcmp(field(line, "\"type\"", type), "read"), first = deadlocks && is_read;
     pthread_mutex_lock(&locks[first]);
     pthread_mutex_lock(&locks[!first]);
-    if (!strcmp(type, "broadcast"))
+    int is_refused = !strcmp(type, "broadcast") && time(NULL) < ready_at;
+    if (!strcmp(type, "broadcast") && !is_refused && !forgets)
         strcat(strcat(values, *values ? "," : ""), field(line, "\"message\"", value));
-    printf("{\"src\":\"n0\",\"dest\":\"%s\",\"body\":{\"type\":\"%s_ok\",\"in_reply_to\":%s",
-           field(line, "\"src\"", src), type, field(line, "\"msg_id\"", id));
+    printf("{\"src\":\"n0\",\"dest\":\"%s\",\"body\":{\"type\":\"%s\",\"in_reply_to\":%s",
+           field(line, "\"src\"", src), is_refused ? "error" : strcat(type, "_ok"),
+           field(line, "\"msg_id\"", id));
+    if (is_refused) printf(",\"code\":11");
     if (is_read) printf(",\"messages\":[%s]", values);
     puts("}}");
     fflush(stdout);
@@ -43,6 +50,8 @@ int main(int count, char **arguments) {
     pthread_t thread;
     char line[4096];
     deadlocks = !strcmp(arguments[count - 1], "deadlock");
+    forgets = !strcmp(arguments[count - 1], "forgets");
+    if (!strcmp(arguments[count - 1], "warms-up")) ready_at = time(NULL) + 3;
     if (!strcmp(arguments[count - 1], "polls")) pthread_create(&thread, NULL, poll_forever, NULL);
     while (fgets(line, sizeof line, stdin)) {
         pthread_create(&thread, NULL, serve, strdup(line));

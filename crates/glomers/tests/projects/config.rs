@@ -46,6 +46,26 @@ fn make_uses_the_configured_challenge_and_the_given_seed() {
 }
 
 #[test]
+#[ignore = "needs Python"]
+fn the_challenge_command_and_make_test_are_the_same_run() {
+    let Some(sandbox) = can_try("python3", "--version").then(Sandbox::new) else { return };
+    let project = new_project(&sandbox, "python", "1");
+    let history = || fs::read(project.join("store/latest/history.edn")).expect("it is stored");
+    make(&sandbox, &project, "test").expect_code(0);
+    let of_make = history();
+    let ended = sandbox.run(sandbox.command("challenge 1").current_dir(&project));
+    ended.expect_code(0).expect_said(&["2 --unsolved --language python"]);
+    assert_eq!(history(), of_make);
+}
+
+#[test]
+fn serve_lists_the_stores_of_the_projects_in_a_folder() {
+    let sandbox = Sandbox::new();
+    fs::create_dir_all(sandbox.path().join("3c/store")).expect("writable");
+    sandbox.glomers("serve --port 0").expect_noted(&["serve 3c/store"]);
+}
+
+#[test]
 fn a_project_that_is_not_built_says_how_to_build_it() {
     let sandbox = Sandbox::new();
     let project = new_project(&sandbox, "go", "1");

@@ -1,4 +1,4 @@
-//! The search that follows the official test of a challenge.
+//! The search of a challenge, and the order of its steps.
 
 use std::fs;
 use std::process::Command;
@@ -30,12 +30,13 @@ fn a_mistake_that_passes_the_official_test_fails_the_challenge() {
     let sandbox = Sandbox::new();
     let write = r#""type": "write", "key": node.id, "value": change["to"]"#;
     let node = plant(&sandbox, "4", "g_counter.py", r#""type": "cas", **change"#, write);
-    let said = "Challenge 4 passes the official test, but fails with overlapping requests.";
+    let said = "Challenge 4 fails with overlapping requests.";
     let ended = sandbox.glomers(format!("challenge 4 {node} --virtual --seed 1"));
     ended.expect_code(1).expect_said(&[said]);
     sandbox.glomers("why").expect_said(&["the acknowledged adds sum to"]);
     sandbox.glomers("replay store/latest").expect_code(1);
     sandbox.glomers("challenge 4 --explain").expect_said(&["result   failed"]);
+    sandbox.glomers(format!("test 4 {node} --virtual --seed 1")).expect_code(0);
 }
 
 #[test]
@@ -58,7 +59,8 @@ fn a_write_that_is_retried_after_a_timeout_fails_with_late_replies() {
     let retries = "not in (PRECONDITION_FAILED, 0)";
     let node = plant(&sandbox, "4", "g_counter.py", "!= PRECONDITION_FAILED", retries);
     let ended = sandbox.glomers(format!("challenge 4 {node} --virtual --seed 1"));
-    ended.expect_code(1).expect_said(&["acknowledged adds sum to", "but fails with late replies."]);
+    ended.expect_code(1).expect_said(&["acknowledged adds sum to", "fails with late replies."]);
+    ended.expect_said(&["reply delayed by"]);
 }
 
 #[test]
@@ -115,6 +117,8 @@ fn waiting_node() -> Option<Sandbox> {
 fn a_deadlock_is_described_and_located_with_any_number_of_jobs() {
     let Some(sandbox) = waiting_node() else { return };
     let [one, three] = [1, 3].map(|jobs| {
+        // Otherwise the second search would begin with the failed seed.
+        let _ = fs::remove_dir_all(sandbox.store());
         let line = format!("challenge 3a ./node --virtual --seed 1 --jobs {jobs} -- deadlock");
         let ended = sandbox.glomers(line);
         ended.expect_code(1).expect_said(&["While a thread of n0", "(waits.c:", "a deadlock"]);
@@ -122,6 +126,45 @@ fn a_deadlock_is_described_and_located_with_any_number_of_jobs() {
     });
     assert_eq!(one, three);
     assert!(!one.contains("more fault") && !one.contains("never served"), "{one}");
+}
+
+#[test]
+fn a_node_that_is_wrong_from_the_start_fails_a_short_test() {
+    let Some(sandbox) = waiting_node() else { return };
+    let ended = sandbox.glomers("challenge 3a ./node --virtual --seed 1 -- forgets");
+    ended.expect_code(1).expect_said(&["but with --time-limit 1", "lost values"]);
+    sandbox.glomers("challenge 3a --explain").expect_said(&["result   failed"]);
+}
+
+#[test]
+fn a_missing_handler_fails_under_a_light_load() {
+    let Some(sandbox) = has_virtual_time().then(Sandbox::new) else { return };
+    let ended = sandbox.glomers(format!("challenge 2 {} --virtual --seed 1", program("echo")));
+    ended.expect_code(1).expect_said(&["`generate`", "but with --rate 10"]);
+}
+
+#[test]
+fn the_failed_seed_runs_first_and_is_not_blamed_for_a_new_mistake() {
+    let Some(sandbox) = waiting_node() else { return };
+    let challenge = |mode: &str| {
+        let node = sandbox.path().join("node");
+        sandbox.write_program("edited", &format!("#!/bin/sh\nexec {} {mode}\n", node.display()));
+        sandbox.glomers("challenge 3a ./edited --virtual --seed 1 --verbose")
+    };
+    for runs_short_test in [true, false] {
+        let ended = challenge("deadlock");
+        ended.expect_code(1).expect_said(&["Challenge 3a fails with stalled threads."]);
+        assert_eq!(ended.stdout.contains(" --time-limit 1 "), runs_short_test, "{}", ended.stdout);
+    }
+    challenge("forgets").expect_code(1).expect_said(&["but with --time-limit 1"]);
+}
+
+#[test]
+fn a_slow_node_passes_and_its_inconclusive_runs_are_listed() {
+    let Some(sandbox) = waiting_node() else { return };
+    let ended = sandbox.glomers("challenge 3a ./node --virtual --seed 1 -- warms-up");
+    ended.expect_code(0).expect_said(&["inconclusive: 1 run with overlapping requests"]);
+    sandbox.glomers("challenge 3a --explain").expect_said(&["result   solved"]);
 }
 
 #[test]
@@ -158,10 +201,11 @@ fn an_interrupted_search_still_reports_the_official_test() {
         "#!/bin/sh\nwhile [ -e {} ]; do : > {}; done\nexec {}\n",
         latest.display(),
         searching.display(),
-        program("g-counter")
+        program("lin-kv")
     );
     sandbox.write_program("node", &script);
-    let child = sandbox.command("challenge 4 ./node --virtual").spawn().expect("it starts");
+    let child =
+        sandbox.command("challenge 7a ./node --virtual --seed 1").spawn().expect("it starts");
     assert!(eventually_within(Duration::from_secs(300), || searching.exists()));
     send(&child, Signal::SIGINT);
     sandbox.wait(child).expect_code(130).expect_said(&["passes the official test", "interrupted"]);

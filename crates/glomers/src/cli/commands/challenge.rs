@@ -7,10 +7,13 @@ mod list;
 mod next;
 mod official;
 mod page;
+mod schedule;
 mod score;
 mod search;
+mod step;
 mod table;
 
+use std::cell::OnceCell;
 use std::num::NonZero;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -21,7 +24,10 @@ use serde_json::Value;
 
 pub(super) use self::demo::DemoArguments;
 pub(super) use self::official::OfficialArguments;
-use self::search::{SearchResult, Searched, Stage};
+use self::schedule::Schedule;
+pub(super) use self::score::stores_of_course;
+use self::search::{Search, Stage};
+use self::step::Stop;
 use self::table::Outcome;
 use super::test;
 use crate::cli::args::program::{self, NodeArguments};
@@ -52,7 +58,7 @@ pub(crate) struct ChallengeArguments {
     #[arg(id = "words", value_name = "PROGRAM")]
     _words: Vec<String>,
 
-    /// Print the task instead of running the challenge.
+    /// Print the task instead of running the challenge. With --verbose, also print its commands.
     #[arg(long, conflicts_with = "bin")]
     explain: bool,
 
@@ -148,7 +154,7 @@ impl TableFormat {
 struct Task<'a> {
     title: &'a str,
     options: String,
-    /// The sweeps that follow the challenge's runs, and their options.
+    /// The sweeps of the challenge's search, and their options.
     search: Vec<(&'static Sweep, String)>,
     jobs: Option<NonZero<usize>>,
     /// Overrides the time limit in `options`.
@@ -161,6 +167,13 @@ struct Task<'a> {
     is_default_program: bool,
     log_stderr: bool,
     program: NodeProgram,
+}
+
+impl Task<'_> {
+    /// Its challenge, unless another time limit keeps the result from counting.
+    fn scored_challenge(&self) -> Option<&Challenge> {
+        self.challenge.filter(|it| self.time_limit.is_none_or(|limit| it.has_time_limit(limit)))
+    }
 }
 
 impl ChallengeArguments {
@@ -179,10 +192,13 @@ impl ChallengeArguments {
                 "cpu-limit",
                 "seed",
                 "virtual",
-                "verbose",
                 "arguments",
             ];
-            sources.warn_unused(&unused, "here, since no challenge is run");
+            let context = "here, since no challenge is run";
+            sources.warn_unused(&unused, context);
+            if !self.explain {
+                sources.warn_unused(&["verbose"], context);
+            }
             self.describe(&chosen)?;
             return Ok(ExitStatus::Valid);
         }
@@ -260,8 +276,9 @@ impl ChallengeArguments {
                 );
             }
             (None, _) if self.explain => {
-                let pages =
-                    described.map(|(challenge, standing)| page::explanation(challenge, standing));
+                let pages = described.map(|(challenge, standing)| {
+                    page::explanation(challenge, standing, self.common.noise.verbose)
+                });
                 pages.collect::<Vec<_>>().join("\n\n\n")
             }
             (None, _) => page::page(&standings),
@@ -303,7 +320,7 @@ fn override_options(options: &str, overrides: &[(&str, Option<String>)]) -> Stri
 pub(super) fn explanation(challenge: &Challenge, store: &Path) -> String {
     let mut standings = challenges::course().zip(standings(store, None));
     let found = standings.find(|(other, _)| other.number == challenge.number);
-    page::explanation(challenge, &found.expect("every challenge has a standing").1)
+    page::explanation(challenge, &found.expect("every challenge has a standing").1, false)
 }
 
 /// The standing of each challenge, from the runs in this store and in those of sibling projects.
@@ -312,7 +329,7 @@ fn standings(store: &Path, nodes: Option<&Path>) -> Vec<score::Standing> {
     let bundled = nodes.map(Path::to_owned).or_else(bundled::directory).unwrap_or_default();
     // An explicitly chosen store is the only one that counts.
     let stores = if store == Path::new(DEFAULT_STORE) {
-        score::stores_of_course(Path::new("."))
+        stores_of_course(Path::new("."))
     } else {
         vec![store.to_owned()]
     };
@@ -327,46 +344,38 @@ impl CommonArguments {
         let is_single = tasks.iter().all(|task| task.title == tasks[0].title);
         let (mut overview, mut results) = (Vec::new(), RunResults::default());
         let mut status = ExitStatus::Valid;
-        let is_interrupted = |status| matches!(status, ExitStatus::Interrupted { .. });
         for tasks in tasks.chunk_by(|one, other| one.title == other.title) {
-            let mut runs = Vec::new();
-            for task in tasks {
-                let report = self.run_task(task)?;
-                results.add(task.title, &report);
-                overview.push(table::overview_row(task, &report));
-                format.print_map(&report.conclusion.results)?;
-                let own_status = verdict::exit_status(&report);
-                status = status.worst(own_status);
-                runs.push((task, report));
-                // Commands such as `why` refer to the latest run.
-                if own_status != ExitStatus::Valid {
-                    break;
-                }
-            }
-            let has_passed =
-                runs.iter().all(|(_, report)| verdict::exit_status(report) == ExitStatus::Valid);
-            let is_searched = has_passed && !tasks[0].search.is_empty();
-            let searched = is_searched.then(|| self.search(&tasks[0], &runs[0].1.directory));
-            if let (Some(Err(_)), Some(signal)) = (&searched, signals::cancel().signal()) {
-                format.print_prose(&format!(
-                    "Challenge {} passes the official test, but its search was interrupted.\n",
-                    tasks[0].title
-                ))?;
-                status = ExitStatus::Interrupted { signal };
-                break;
-            }
-            let searched = searched.transpose()?;
-            if let Some(Searched::Failed(kind, report)) = &searched {
+            let mut schedule = Schedule::new(self, tasks)?;
+            let result = schedule.run();
+            let outcome = Outcome { tasks, passed: &schedule.into_passed(), is_single };
+            let mut add = |row: String, report: &Report| {
                 results.add(tasks[0].title, report);
-                overview
-                    .push(table::row(&format!("{}, {}", tasks[0].title, kind.phrase()), report));
-                format.print_map(&report.conclusion.results)?;
-                status = status.worst(verdict::exit_status(report));
+                overview.push(row);
+                format.print_map(&report.conclusion.results)
+            };
+            for (task, report) in outcome.passed {
+                add(table::overview_row(task, report), report)?;
             }
-            let text = Outcome { runs: &runs, searched: searched.as_ref(), is_single }
-                .to_text(detail, format.columns());
+            let text = match result {
+                Ok(summary) => outcome.success(&summary, detail, format.columns()),
+                Err(Stop::Failed(step, report)) => {
+                    add(outcome.failed_row(step, &report), &report)?;
+                    status = status.worst(verdict::exit_status(&report));
+                    verdict::failure(
+                        &report,
+                        &outcome.footer(step, &report),
+                        detail,
+                        format.columns(),
+                    )
+                }
+                Err(Stop::Error(error)) => {
+                    let signal = signals::cancel().signal().ok_or(error)?;
+                    status = ExitStatus::Interrupted { signal };
+                    outcome.interruption()
+                }
+            };
             format.print_prose(&if is_single { text } else { text + "\n" })?;
-            if is_interrupted(status) {
+            if matches!(status, ExitStatus::Interrupted { .. }) {
                 break;
             }
         }
@@ -381,10 +390,7 @@ impl CommonArguments {
         let seed = self.seed.unwrap_or_else(fresh_seed);
         let plan = plan::official(&task.options, task.targets, task.time_limit, seed)?;
         let argv = self.equivalent_test(task, seed);
-        if self.noise.verbose {
-            let line = format!("{}: {}\n", task.title, shell::command_line(&argv));
-            self.format.of_test().print_prose(&line)?;
-        }
+        self.show_command(task, &argv)?;
         let request = Request {
             clock: test::clock(self.is_virtual),
             show_operations: self.noise.verbose,
@@ -394,29 +400,39 @@ impl CommonArguments {
         test::run_on_terminal(&request, self.noise.quiet)
     }
 
-    /// Runs the search of a task's challenge, and records the result in `directory`, which is that
-    /// of the task's run.
-    fn search(&self, task: &Task<'_>, directory: &Path) -> Result<Searched, CliError> {
+    /// The search of a task's challenge, before its first run.
+    fn search(&self, task: &Task<'_>) -> Result<Search, CliError> {
         let mut stages = Vec::new();
-        for (sweep, options) in &task.search {
+        for (index, (sweep, options)) in task.search.iter().enumerate() {
             let time_limit = task.time_limit.filter(|_| sweep.kind == SweepKind::PowerFailures);
             let seeds = ["--seeds".to_owned(), format!("{:?}", sweep.seeds)];
-            let settings = Settings {
-                program: task.program.clone(),
-                mode: Mode::Strict,
-                store: self.store.path.clone(),
-                argv: self.equivalent("sweep", options, time_limit, task, seeds),
-            };
-            if self.noise.verbose {
-                let line = format!("{}: {}\n", task.title, shell::command_line(&settings.argv));
-                self.format.of_test().print_prose(&line)?;
-            }
-            let plan = plan::official(options, &[], time_limit, sweep.seeds.start)?;
-            stages.push(Stage { sweep, plan, settings, jobs: task.jobs });
+            let argv = self.equivalent("sweep", options, time_limit, task, seeds);
+            self.show_command(task, &argv)?;
+            stages.push(Stage {
+                index,
+                sweep,
+                plan: plan::official(options, &[], time_limit, sweep.seeds.start)?,
+                settings: self.settings(task, argv),
+                jobs: task.jobs,
+                is_quiet: self.noise.quiet,
+                subject: OnceCell::new(),
+            });
         }
-        let searched = search::run(&stages, self.noise.quiet)?;
-        SearchResult::of(&searched).write(directory)?;
-        Ok(searched)
+        Ok(Search::new(stages))
+    }
+
+    fn settings(&self, task: &Task<'_>, argv: Vec<String>) -> Settings {
+        let (program, store) = (task.program.clone(), self.store.path.clone());
+        Settings { program, mode: Mode::Strict, store, argv }
+    }
+
+    /// Prints a step's equivalent command, with `--verbose`.
+    fn show_command(&self, task: &Task<'_>, argv: &[String]) -> Result<(), CliError> {
+        if self.noise.verbose {
+            let line = format!("{}: {}\n", task.title, shell::command_line(argv));
+            self.format.of_test().print_prose(&line)?;
+        }
+        Ok(())
     }
 
     /// The `glomers test` command that performs the same run, for the user to paste.

@@ -5,8 +5,9 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
+use super::challenge::stores_of_course;
 use crate::cli::args::Sources;
-use crate::cli::args::store::StoreArgument;
+use crate::cli::args::store::{DEFAULT_STORE, StoreArgument};
 use crate::cli::args::words::{PathKind, Word};
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
@@ -14,6 +15,7 @@ use crate::cli::terminal::bar::SignOfLife;
 use crate::cli::terminal::output;
 use crate::platform::system;
 use crate::store::run_directory::archive;
+use crate::text::shell;
 
 /// The options of `glomers serve`.
 #[derive(Debug, Args)]
@@ -35,6 +37,8 @@ impl ServeArguments {
         let archive = self.read_words()?;
         if archive.is_some() {
             sources.warn_unused(&["store"], "with a zip file");
+        } else if self.store.path == Path::new(DEFAULT_STORE) && !self.store.path.exists() {
+            suggest_other_stores();
         }
         let sign_of_life = SignOfLife::of("serve");
         // The unpacked runs are removed at the end.
@@ -72,6 +76,17 @@ impl ServeArguments {
             }
         }
         Ok(archive)
+    }
+}
+
+/// Each project of a course has its own store, and the folder around them has none.
+fn suggest_other_stores() {
+    let stores = stores_of_course(Path::new("."));
+    if !stores.is_empty() {
+        output::note("note: this folder has no runs, but other projects do:");
+    }
+    for store in stores {
+        output::note(&format!("  {}", shell::own(&format!("serve {}", shell::path(&store)))));
     }
 }
 

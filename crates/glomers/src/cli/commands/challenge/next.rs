@@ -15,9 +15,10 @@ pub(super) fn command(next: &Challenge, program: &NodeProgram) -> String {
         .find(|challenge| challenge.workload() == next.workload())
         .is_some_and(|first| first.number == next.number);
     if is_first || program.is_bundled {
-        return projects.start(next);
+        let language = (!program.is_built_in()).then(|| Language::of_program(program.main_file()));
+        return projects.start(next, language.flatten().unwrap_or_else(|| projects.language()));
     }
-    if let Some((directory, default)) = projects.all.first().filter(|_| projects.is_inside) {
+    if let Some((directory, default)) = projects.all.first().filter(|it| it.0 == Path::new(".")) {
         return make_test(directory, default, next);
     }
     let path = shell::path(&Path::new(".").join(shell::relative(&program.program)));
@@ -59,17 +60,18 @@ impl Projects {
         let current = challenge_of_project(Path::new(".")).map(|it| (PathBuf::from("."), it));
         let is_inside = current.is_some();
         let entries = fs::read_dir(if is_inside { ".." } else { "." }).into_iter().flatten();
+        // An unchanged example is not the user's work.
+        let is_own = |project: &Path| !is_unchanged_solution(&project.join("Makefile"));
         let mut others = Vec::new();
         for path in entries.flatten().map(|entry| entry.path()) {
-            // An unchanged example is not the user's work.
             if let Some(challenge) = challenge_of_project(&path)
-                && !is_unchanged_solution(&path.join("Makefile"))
+                && is_own(&path)
             {
                 others.push((path.strip_prefix(".").unwrap_or(&path).to_owned(), challenge));
             }
         }
         let modified = |path: &Path| fs::metadata(path).and_then(|it| it.modified()).ok();
-        let mut all: Vec<_> = current.into_iter().collect();
+        let mut all: Vec<_> = current.into_iter().filter(|(path, _)| is_own(path)).collect();
         while let Some(newest) = (0..others.len()).max_by_key(|&index| modified(&others[index].0)) {
             all.push(others.swap_remove(newest));
         }
@@ -88,15 +90,25 @@ impl Projects {
     }
 
     /// The command that tests the user's node for this workload, or else creates a skeleton.
-    pub(super) fn start(&self, challenge: &Challenge) -> String {
+    pub(super) fn start(&self, challenge: &Challenge, language: Language) -> String {
         match self.all.iter().find(|(_, other)| other.workload() == challenge.workload()) {
             Some((directory, default)) => make_test(directory, default, challenge),
-            None => shell::own(&new_project(&self.sibling(challenge.number), self.language())),
+            None => shell::own(&new_project(&self.sibling(&self.free_name(challenge)), language)),
         }
+    }
+
+    /// The name for a challenge's skeleton. An example may have taken the plain number.
+    fn free_name(&self, Challenge { number, .. }: &Challenge) -> String {
+        let suffix = if self.parent().join(number).exists() { "-unsolved" } else { "" };
+        format!("{number}{suffix}")
     }
 
     /// The quoted path for a new project next to the existing ones.
     pub(super) fn sibling(&self, name: &str) -> String {
-        shell::path(&Path::new(if self.is_inside { ".." } else { "" }).join(name))
+        shell::path(&self.parent().join(name))
+    }
+
+    fn parent(&self) -> &'static Path {
+        Path::new(if self.is_inside { ".." } else { "" })
     }
 }

@@ -61,7 +61,10 @@ fn commands(challenge: &Challenge) -> String {
         Some(_) => "",
         None => "\n           (or --language go, python, javascript, java)",
     };
-    format!("  start    {}{languages}\n  hint     {hint}", projects.start(challenge))
+    format!(
+        "  start    {}{languages}\n  hint     {hint}",
+        projects.start(challenge, projects.language())
+    )
 }
 
 /// A hint by its number, and the command for the next one.
@@ -92,10 +95,34 @@ pub(super) fn hint(chosen: &Challenge, number: usize) -> Result<String, CliError
     Ok(format!("Hint {number} of {count} for challenge {challenge}:\n\n{hint}\n\n{next}"))
 }
 
-/// The description of a challenge, with its official commands and the user's progress.
-pub(super) fn explanation(challenge: &Challenge, standing: &Standing) -> String {
+/// The description of a challenge, with the user's progress.
+pub(super) fn explanation(challenge: &Challenge, standing: &Standing, is_verbose: bool) -> String {
     let Challenge { number, title, advice, .. } = challenge;
     let mut parts = vec![format!("Challenge {number}: {title}"), markdown::plain(&advice.task())];
+    if is_verbose {
+        parts.extend(official_commands(challenge));
+    }
+    let mut kinds = Vec::from_iter(challenge.search().iter().map(|sweep| sweep.kind.phrase()));
+    kinds.dedup();
+    if !kinds.is_empty() {
+        parts.push(markdown::plain(&format!(
+            "A solution must also pass a search with {}.",
+            glomers_protocol::text::list(&kinds, kinds.len())
+        )));
+    }
+    parts.push(markdown::plain(&format!("Going further: {}", advice.further)));
+    let mut end = commands(challenge);
+    if let Some(attempt) = standing.attempt() {
+        let run = shell::path(&attempt.directory);
+        end = format!("{end}\n  result   {}\n  run      {run}", standing.to_text());
+    }
+    parts.push(end);
+    parts.join("\n\n")
+}
+
+/// The commands of a task, each with its targets.
+fn official_commands(challenge: &Challenge) -> Vec<String> {
+    let mut parts = Vec::new();
     for run in challenge.runs {
         let mut text = command_line("test", &run.all_options());
         for (label, limits) in [("targets", run.targets), ("goal", challenge.goals())] {
@@ -109,22 +136,7 @@ pub(super) fn explanation(challenge: &Challenge, standing: &Standing) -> String 
     if let Some(sweep) = challenge.sweep() {
         parts.push(command_line("sweep", &sweep.all_options()));
     }
-    let mut kinds = Vec::from_iter(challenge.search().iter().map(|sweep| sweep.kind.phrase()));
-    kinds.dedup();
-    if !kinds.is_empty() {
-        parts.push(markdown::plain(&format!(
-            "A solution must also pass a search with {}.",
-            kinds.join(", and with ")
-        )));
-    }
-    parts.push(markdown::plain(&format!("Going further: {}", advice.further)));
-    let mut end = commands(challenge);
-    if let Some(attempt) = standing.attempt() {
-        let run = shell::path(&attempt.directory);
-        end = format!("{end}\n  result   {}\n  run      {run}", standing.to_text());
-    }
-    parts.push(end);
-    parts.join("\n\n")
+    parts
 }
 
 /// A command that tests a node with these options, wrapped and indented.

@@ -13,6 +13,7 @@ use glomers_workbench::verdict;
 use glomers_workbench::verdict::perf::Latencies;
 
 use super::search::SearchResult;
+use super::step::{FailedStep, Step};
 use crate::cli::args::plan;
 use crate::cli::bundled;
 use crate::course::challenges::{self, Challenge, Run};
@@ -66,7 +67,7 @@ const MAX_DEPTH: usize = 1;
 /// The stores of a course. `glomers new` creates one project per challenge, each with its own
 /// store. If `directory` is such a project, the others are its siblings; otherwise they are below
 /// it.
-pub(super) fn stores_of_course(directory: &Path) -> Vec<PathBuf> {
+pub(crate) fn stores_of_course(directory: &Path) -> Vec<PathBuf> {
     let makefile = fs::read_to_string(directory.join("Makefile")).unwrap_or_default();
     let course = if makefile.contains("$(GLOMERS) challenge") {
         directory.join("..")
@@ -106,8 +107,16 @@ pub(super) fn standings(stores: &[PathBuf], bundled: &Path) -> Vec<Standing> {
             continue;
         }
         let plan = comparable(run.plan.clone());
-        let mut results = None;
+        let (mut results, failed) = (None, FailedStep::read(&directory).filter(|_| !is_bundled));
         for (index, (challenge, plans)) in challenges::course().zip(&official).enumerate() {
+            if let Some(failed) = failed.as_ref().filter(|it| it.challenge == challenge.number) {
+                attempts[index].extend(Attempt::of_unofficial(
+                    challenge,
+                    failed.step,
+                    &run,
+                    &directory,
+                ));
+            }
             for part in (0..plans.len()).filter(|&part| plans[part].contains(&plan)) {
                 if is_bundled {
                     has_example[index] = true;
@@ -198,7 +207,24 @@ impl Attempt {
         }
     }
 
-    /// The attempt at the challenge's search that followed this run, if there was one. A run from
+    /// The attempt of a failed step whose plan is not an official one.
+    fn of_unofficial(
+        challenge: &Challenge,
+        step: Step,
+        run: &RunFile,
+        directory: &Path,
+    ) -> Option<Self> {
+        let is_of_search = match step {
+            Step::Official(_) => return None,
+            Step::Reduced(_) => false,
+            Step::Seed { .. } => true,
+        };
+        let attempt = Self::new(challenge, 0, run, directory, &reading::results(directory)?);
+        let fails_checks = is_of_search || attempt.fails_checks;
+        Some(Self { has_passed: false, is_unchecked: false, fails_checks, ..attempt })
+    }
+
+    /// The attempt at the challenge's search that came with this run, if there was one. A run from
     /// an earlier version counts as a passed search.
     fn search(&self, challenge: &Challenge, plan: &Plan) -> Option<Self> {
         let attempt =
@@ -450,7 +476,7 @@ mod tests {
         );
         let explanations = challenges::course().zip(&standings);
         let explanations =
-            explanations.map(|(challenge, standing)| explanation(challenge, standing));
+            explanations.map(|(challenge, standing)| explanation(challenge, standing, true));
         for text in explanations.chain([page]) {
             let is_narrow = |line: &str| {
                 line.chars().count() <= wrap::PAGE_COLUMNS

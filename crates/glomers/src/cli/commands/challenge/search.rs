@@ -1,22 +1,21 @@
-//! The search that follows the runs of a challenge, and the file that records its result.
+//! The search of a challenge, and the file that records its result. Only a violation fails it.
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
-use std::fs;
 use std::num::NonZero;
-use std::ops::ControlFlow;
+use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};
 
-use glomers_check::Validity;
-use glomers_protocol::text::count;
+use glomers_protocol::text::{count, escape};
 use glomers_workbench::executor::ExecuteError;
 use glomers_workbench::internal::{Backlog, Campaign, Limits, ProbeError, Subject, probe};
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::sweep::{SeedResult, Verdict};
-use glomers_workbench::verdict::Tally;
 use glomers_world::internal::has_virtual_time;
 use serde::{Deserialize, Serialize};
 
 use super::confirm::confirm;
+use super::step::{Step, Stop, has_violation, read_json, write_json};
 use crate::cli::ExitStatus;
 use crate::cli::args::limits;
 use crate::cli::commands::test;
@@ -27,11 +26,9 @@ use crate::cli::terminal::verdict::exit_status;
 use crate::course::challenges::{Sweep, SweepKind};
 use crate::execution::seeds::UnstoredRun;
 use crate::execution::{Report, Request, seeds};
-use crate::platform::atomic_file;
-use crate::text::shell;
 
 /// A search stores no valid runs, so its result is a file in the directory of the challenge's first
-/// run.
+/// official test.
 const FILE: &str = "challenge-sweep.json";
 
 /// The result of a search.
@@ -44,102 +41,180 @@ pub(super) struct SearchResult {
 }
 
 impl SearchResult {
-    pub(super) fn of(searched: &Searched) -> Self {
-        match searched {
-            Searched::Passed(summary) => {
-                Self { has_passed: true, sentence: summary.clone(), run: None }
-            }
-            Searched::Failed(_, report) => Self {
-                has_passed: false,
-                sentence: report.conclusion.sentence.clone(),
-                run: report.directory.file_name().map(PathBuf::from),
-            },
+    pub(super) fn passed(summary: &str) -> Self {
+        Self { has_passed: true, sentence: summary.to_owned(), run: None }
+    }
+
+    pub(super) fn failed(report: &Report) -> Self {
+        Self {
+            has_passed: false,
+            sentence: report.conclusion.sentence.clone(),
+            run: report.directory.file_name().map(PathBuf::from),
         }
     }
 
-    /// The result in the directory of a challenge's first run, if a search has followed it.
+    /// The result in the directory of an official test, if its command has ended a search.
     pub(super) fn read(directory: &Path) -> Option<Self> {
-        serde_json::from_slice(&fs::read(directory.join(FILE)).ok()?).ok()
+        read_json(&directory.join(FILE))
     }
 
     pub(super) fn write(&self, directory: &Path) -> Result<(), CliError> {
-        let path = directory.join(FILE);
-        let text = serde_json::to_string(self).map_err(std::io::Error::other);
-        text.and_then(|text| atomic_file::store(&path, &text)).map_err(|error| {
-            CliError::Arguments(format!("can't write {}: {error}", shell::path(&path)))
-        })
+        write_json(&directory.join(FILE), self)
     }
 }
 
-/// How a search ended.
-pub(super) enum Searched {
-    /// It passed, with this summary.
-    Passed(String),
-    /// This stored run kept it from passing.
-    Failed(SweepKind, Box<Report>),
+/// A search in progress.
+pub(super) struct Search {
+    stages: Vec<(Stage, Progress)>,
+    is_virtual: bool,
 }
 
 /// A sweep of a search, with the options of this command.
 pub(super) struct Stage {
+    pub(super) index: usize,
     pub(super) sweep: &'static Sweep,
     pub(super) plan: CheckedPlan,
     /// Its `argv` is the equivalent `glomers sweep` command.
     pub(super) settings: Settings,
     pub(super) jobs: Option<NonZero<usize>>,
+    pub(super) is_quiet: bool,
+    /// The result of its probe, which runs at most once.
+    pub(super) subject: OnceCell<Subject>,
+}
+
+/// The seeds that a stage has run.
+#[derive(Default)]
+struct Progress {
+    fates: Vec<Fate>,
+    /// The verdict on the first inconclusive seed, as a sentence.
+    first_inconclusive: Option<String>,
+    work: u64,
+    /// The estimated work of the next seed.
+    next_work: u64,
 }
 
 /// What became of a seed that has not failed, in the order of the summary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Fate {
     Passed,
-    Inconclusive,
     NoStall,
     NoVirtualTime,
     OverBudget,
+    Inconclusive,
 }
 
-/// The fate of each seed of a stage, or the stored run that keeps the stage from passing.
-type Swept = Result<Vec<Fate>, Box<Report>>;
-
-/// Runs the stages until one does not pass. Without virtual time, each gets one seed at most.
-pub(super) fn run(stages: &[Stage], is_quiet: bool) -> Result<Searched, CliError> {
-    let is_virtual = has_virtual_time();
-    let untried = if is_virtual { Fate::OverBudget } else { Fate::NoVirtualTime };
-    let (mut counts, mut budget) = (BTreeMap::<_, BTreeMap<_, _>>::new(), 0);
-    for stage @ Stage { sweep: sweep @ Sweep { kind, seeds, .. }, .. } in stages {
-        // A stage also gets what earlier ones have left.
-        budget = sweep.budget.saturating_add(budget);
-        let campaign = stage.campaign(is_virtual, budget)?;
-        let swept = match (is_virtual, kind) {
-            (true, SweepKind::Stalls) if !campaign.subject().has_threads => continue,
-            (true, _) => stage.sweep(&campaign, &mut budget, is_quiet)?,
-            (false, _) if kind.needs_supervisor() => Ok(Vec::new()),
-            (false, _) => stage.run_in_real_time(&campaign, is_quiet)?,
-        };
-        let mut fates = match swept {
-            Ok(fates) => fates,
-            Err(report) => return Ok(Searched::Failed(*kind, report)),
-        };
-        fates.resize(seeds.clone().count(), untried);
-        for fate in fates {
-            *counts.entry(fate).or_default().entry(*kind).or_default() += 1;
+impl Search {
+    pub(super) fn new(stages: Vec<Stage>) -> Self {
+        Self {
+            is_virtual: !stages.is_empty() && has_virtual_time(),
+            stages: stages.into_iter().map(|stage| (stage, Progress::default())).collect(),
         }
     }
-    let sentences = counts.iter().map(|(fate, runs)| fate.sentence(runs));
-    Ok(Searched::Passed(Vec::from_iter(sentences).join(" ")))
+
+    /// Whether it has any run under virtual time.
+    pub(super) fn is_virtual(&self) -> bool {
+        self.is_virtual
+    }
+
+    /// Runs a seed out of turn, if the search has it. This changes neither the budget nor the
+    /// summary.
+    pub(super) fn run_seed(&self, stage: usize, seed: u64) -> Result<(), Stop> {
+        match self.stages.get(stage) {
+            Some((stage, _)) if self.is_virtual && stage.sweep.seeds.contains(&seed) => {
+                stage.run(seed..seed + 1, stage.sweep.budget, &mut Progress::default())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Runs one seed of each stage. Without virtual time, no others follow.
+    pub(super) fn run_first_seeds(&mut self) -> Result<(), Stop> {
+        for (stage, progress) in &mut self.stages {
+            let Sweep { seeds, budget, kind, .. } = stage.sweep;
+            if self.is_virtual {
+                stage.run(seeds.start..seeds.start + 1, *budget, progress)?;
+            } else if !kind.needs_supervisor() {
+                stage.run_in_real_time(seeds.start, progress)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Runs the remaining seeds, and returns the summary.
+    pub(super) fn finish(&mut self) -> Result<String, Stop> {
+        let mut unspent = 0;
+        for (stage, progress) in &mut self.stages {
+            let seeds = &stage.sweep.seeds;
+            if !self.is_virtual {
+                progress.fates.resize(seeds.clone().count(), Fate::NoVirtualTime);
+            } else if stage.applies()? {
+                // A stage also gets what earlier ones have left.
+                let budget = stage.sweep.budget.saturating_add(unspent);
+                stage.run(
+                    seeds.start + progress.fates.len() as u64..seeds.end,
+                    budget,
+                    progress,
+                )?;
+                progress.fates.resize(seeds.clone().count(), Fate::OverBudget);
+                unspent = progress.unspent(budget);
+            }
+        }
+        Ok(self.summary())
+    }
+
+    fn summary(&self) -> String {
+        let mut counts = BTreeMap::<_, BTreeMap<_, _>>::new();
+        for (stage, progress) in &self.stages {
+            for fate in &progress.fates {
+                *counts.entry(*fate).or_default().entry(stage.sweep.kind).or_default() += 1;
+            }
+        }
+        let reason = self.stages.iter().find_map(|(_, it)| it.first_inconclusive.as_deref());
+        let reason = reason.map(|sentence| format!("The first such run: {}", escape(sentence)));
+        let sentences = counts.iter().map(|(fate, runs)| fate.sentence(runs));
+        Vec::from_iter(sentences.chain(reason)).join(" ")
+    }
+}
+
+impl Progress {
+    fn add(&mut self, fate: Fate, sentence: &str, work: u64) {
+        if fate == Fate::Inconclusive && self.first_inconclusive.is_none() {
+            self.first_inconclusive = sentence.lines().next().map(str::to_owned);
+        }
+        self.fates.push(fate);
+        self.work += work;
+        self.next_work = work;
+    }
+
+    /// A seed that exceeds the budget spends all of it.
+    fn unspent(&self, budget: u64) -> u64 {
+        if self.next_work > budget { 0 } else { budget.saturating_sub(self.work) }
+    }
+
+    fn can_continue(&self, budget: u64) -> bool {
+        self.next_work <= self.unspent(budget)
+    }
 }
 
 impl Fate {
+    fn of(result: &SeedResult) -> Self {
+        match result.validity {
+            Verdict::Valid if result.stalls == Some(0) => Self::NoStall,
+            Verdict::Valid => Self::Passed,
+            _ => Self::Inconclusive,
+        }
+    }
+
     fn sentence(self, runs: &BTreeMap<SweepKind, u64>) -> String {
         let lead = match self {
             Self::Passed => "The node also passes",
-            Self::Inconclusive => "Inconclusive, because too few requests succeeded:",
             Self::NoStall => "Not tried, because no thread could be stalled:",
             Self::NoVirtualTime => "Not tried, because this system has no virtual time:",
             Self::OverBudget => {
                 "Not tried, because the node's system calls and messages used up the search's \
                  budget:"
             }
+            Self::Inconclusive => "Not tried in full, because a check was inconclusive:",
         };
         let runs = runs
             .iter()
@@ -153,84 +228,85 @@ impl Fate {
 }
 
 impl Stage {
-    /// The seeds that `glomers sweep` runs with the same options.
-    fn campaign(&self, is_virtual: bool, max_work: u64) -> Result<Campaign, CliError> {
+    fn limits(&self) -> Limits {
         let is_set = |name: &str| self.sweep.options.contains(&format!("--{name} "));
-        let limits =
-            Limits { is_official: true, max_work: Some(max_work), ..limits::of_options(&is_set) };
-        let executor = self.settings.executor(None);
-        let subject = match is_virtual.then(|| probe(&self.plan, &limits, &executor)) {
-            Some(Ok(subject)) => subject,
-            Some(Err(ProbeError::Execute(error))) => return Err(error.into()),
-            None | Some(Err(ProbeError::FailsWithoutFaults(_))) => Subject::default(),
+        Limits { is_official: true, ..limits::of_options(&is_set) }
+    }
+
+    fn probe(&self) -> Result<&Subject, ExecuteError> {
+        if let Some(subject) = self.subject.get() {
+            return Ok(subject);
+        }
+        let subject = match probe(&self.plan, &self.limits(), &self.settings.executor(None)) {
+            Ok(subject) => subject,
+            Err(ProbeError::FailsWithoutFaults(_)) => Subject::default(),
+            Err(ProbeError::Execute(error)) => return Err(error),
         };
+        Ok(self.subject.get_or_init(|| subject))
+    }
+
+    fn applies(&self) -> Result<bool, ExecuteError> {
+        Ok(self.sweep.kind != SweepKind::Stalls || self.probe()?.has_threads)
+    }
+
+    /// The seeds that `glomers sweep` runs with the same options.
+    fn campaign(&self, subject: Subject, max_work: Option<u64>) -> Result<Campaign, CliError> {
+        let limits = Limits { max_work, ..self.limits() };
         Campaign::new(self.plan.clone().into_plan(), limits, subject).map_err(CliError::Arguments)
     }
 
-    /// Runs the first seed.
-    fn run_in_real_time(&self, campaign: &Campaign, is_quiet: bool) -> Result<Swept, CliError> {
-        let seed = campaign.seed(self.sweep.seeds.start)?;
-        let request = Request { clock: test::clock(false), ..self.settings.request(seed.plan()) };
-        let report = test::run_on_terminal(&request, is_quiet)?;
-        Ok(match exit_status(&report) {
-            ExitStatus::Valid => Ok(vec![Fate::Passed]),
-            _ => Err(Box::new(report)),
-        })
+    fn run_in_real_time(&self, seed: u64, progress: &mut Progress) -> Result<(), Stop> {
+        let run = self.campaign(Subject::default(), None)?.seed(seed)?;
+        let request = Request { clock: test::clock(false), ..self.settings.request(run.plan()) };
+        let report = test::run_on_terminal(&request, self.is_quiet)?;
+        let fate = match exit_status(&report) {
+            ExitStatus::Valid => Fate::Passed,
+            ExitStatus::Interrupted { .. } => return Err(ExecuteError::Canceled.into()),
+            _ if has_violation(&report.conclusion) => return Err(self.failure(seed, report)),
+            _ => Fate::Inconclusive,
+        };
+        progress.add(fate, &report.conclusion.sentence, 0);
+        Ok(())
     }
 
-    /// Sweeps until a seed is invalid, or the budget is spent.
-    fn sweep(
-        &self,
-        campaign: &Campaign,
-        budget: &mut u64,
-        is_quiet: bool,
-    ) -> Result<Swept, CliError> {
-        let Self { sweep: Sweep { kind, seeds, .. }, settings, .. } = self;
-        let mut progress =
-            SearchProgress::new(kind.phrase(), "seed", Some(seeds.end - seeds.start), is_quiet);
-        let (mut fates, mut tally, mut reason) = (Vec::new(), Tally::default(), None);
+    /// Runs these seeds until one has a violation, or the stage has spent `budget`.
+    fn run(&self, seeds: Range<u64>, budget: u64, progress: &mut Progress) -> Result<(), Stop> {
+        if seeds.is_empty() || !progress.can_continue(budget) || !self.applies()? {
+            return Ok(());
+        }
+        let Self { sweep: Sweep { kind, seeds: all, .. }, settings, .. } = self;
+        let campaign = self.campaign(self.probe()?.clone(), Some(budget))?;
+        let total = Some(all.end - all.start);
+        let mut bar = SearchProgress::new(kind.phrase(), "seed", total, self.is_quiet);
+        let mut failed = None;
         let see = |result: SeedResult, run: Option<UnstoredRun>| {
             let work = run.as_ref().map_or(0, UnstoredRun::work);
-            *budget = budget.saturating_sub(work);
-            match result.validity {
-                Verdict::Valid => {
-                    tally.valid += 1;
-                    fates.push(if result.stalls == Some(0) { Fate::NoStall } else { Fate::Passed });
-                }
-                Verdict::Invalid => {
-                    (tally.invalid, reason) = (1, run);
-                    return ControlFlow::Break(());
-                }
-                // No task demands that requests succeed while replies are late.
-                _ if result.tested_too_little && *kind == SweepKind::LateReplies => {
-                    fates.push(Fate::Inconclusive);
-                }
-                _ => {
-                    tally.inconclusive += u64::from(result.tested_too_little);
-                    tally.unknown += u64::from(!result.tested_too_little);
-                    fates.push(Fate::Inconclusive);
-                    reason = reason.take().or(run);
-                }
+            let is_invalid = result.validity == Verdict::Invalid;
+            failed = run.filter(|run| is_invalid && has_violation(run.conclusion()));
+            if failed.is_some() {
+                return ControlFlow::Break(());
             }
-            progress.show(result.seed + 1 - seeds.start);
-            // The next seed would cost about as much.
-            if *budget < work { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            progress.add(Fate::of(&result), &result.sentence, work);
+            bar.show(progress.fates.len() as u64);
+            match progress.can_continue(budget) {
+                true => ControlFlow::Continue(()),
+                false => ControlFlow::Break(()),
+            }
         };
         let executor = settings.executor(self.jobs);
         let (program, backlog) = (&settings.program, Backlog::default());
-        match seeds::sweep(&executor, program, campaign, seeds.clone(), &backlog, |_| true, see) {
-            Err(ExecuteError::OverBudget) => *budget = 0,
+        match seeds::sweep(&executor, program, &campaign, seeds, &backlog, |_| true, see) {
+            Err(ExecuteError::OverBudget) => progress.next_work = budget.saturating_add(1),
             ended => ended?,
         }
-        drop(progress);
-        let Some(run) = reason.filter(|_| tally.validity() != Validity::Valid) else {
-            return Ok(Ok(fates));
-        };
-        let stored = settings.store_seed(run)?;
-        if stored.conclusion.validity == Validity::Valid {
-            return Err(CliError::Arguments(format!("the sweep did not pass: {tally}.")));
-        }
-        Ok(Err(Box::new(confirm(stored, settings, &executor)?)))
+        drop(bar);
+        let Some(run) = failed else { return Ok(()) };
+        let seed = run.seed;
+        Err(self.failure(seed, confirm(settings.store_seed(run)?, settings, &executor)?))
+    }
+
+    fn failure(&self, seed: u64, report: Report) -> Stop {
+        Stop::Failed(Step::Seed { stage: self.index, seed }, Box::new(report))
     }
 }
 
@@ -246,7 +322,8 @@ mod tests {
             for sweep in challenge.search() {
                 let plan = official(sweep.options, &[], None, 0).unwrap();
                 assert_eq!((&plan.workload, &plan.nodes), (&task.workload, &task.nodes));
-                assert!(task.has_faults() || plan.nemesis.iter().all(|name| name == "stall"));
+                let only_delays = plan.nemesis.iter().all(|name| name == "stall" || name == "late");
+                assert!(task.has_faults() || only_delays);
                 assert!(!sweep.options.contains("kill") || challenge.number == "7c");
                 // Otherwise the same options would give `glomers sweep` its default faults.
                 assert!(sweep.options.contains("--nemesis "));

@@ -5,44 +5,35 @@ use glomers_protocol::text;
 use glomers_workbench::plan::expectation::Expectation;
 use glomers_workbench::verdict::WarningKind;
 
-use super::search::Searched;
+use super::step::Step;
 use super::{Task, next};
 use crate::cli::terminal::verdict::{self, Detail, full, metrics};
 use crate::course::challenges::Challenge;
 use crate::execution::Report;
-use crate::store::summary::State;
 use crate::text::{shell, wrap};
 
 /// The finished runs of one challenge or demonstration.
 pub(super) struct Outcome<'a> {
-    /// At least one.
-    pub(super) runs: &'a [(&'a Task<'a>, Report)],
-    /// The challenge's search, if its runs have passed.
-    pub(super) searched: Option<&'a Searched>,
+    /// The official tests. There is at least one.
+    pub(super) tasks: &'a [Task<'a>],
+    /// Those that have passed, with their runs.
+    pub(super) passed: &'a [(&'a Task<'a>, Report)],
     /// Whether the command runs no other challenge.
     pub(super) is_single: bool,
 }
 
 impl Outcome<'_> {
-    /// Explains the failed run, or lists the metrics if all runs are valid.
-    pub(super) fn to_text(&self, detail: Detail, columns: Option<usize>) -> String {
-        let reports = self.runs.iter().map(|(_, report)| report);
-        let mut reports = reports.chain(match self.searched {
-            Some(Searched::Failed(_, report)) => Some(&**report),
-            _ => None,
-        });
-        let failed = reports.find(|report| report.state() != State::Finished(Validity::Valid));
-        match failed {
-            Some(report) => verdict::failure(report, &self.footer(report), detail, columns),
-            None if detail == Detail::Verdict => {
-                self.runs.iter().map(|(_, report)| verdict::headline(report, columns)).collect()
-            }
-            None => self.success(columns),
-        }
+    fn task(&self) -> &Task<'_> {
+        &self.tasks[0]
     }
 
-    fn task(&self) -> &Task<'_> {
-        self.runs[0].0
+    fn passes_official_tests(&self) -> bool {
+        self.passed.len() == self.tasks.len()
+    }
+
+    /// What a stage of the search adds, as a phrase to follow "with".
+    fn condition(&self, stage: usize) -> &'static str {
+        self.task().search[stage].0.kind.phrase()
     }
 
     fn subject(&self) -> String {
@@ -56,7 +47,27 @@ impl Outcome<'_> {
         }
     }
 
-    fn footer(&self, report: &Report) -> String {
+    /// The report after a signal, if no stored run was in progress.
+    pub(super) fn interruption(&self) -> String {
+        let state = match self.passes_official_tests() {
+            true => "passes the official test, but its search was interrupted",
+            false => "was interrupted",
+        };
+        format!("{} {state}.\n", self.subject())
+    }
+
+    /// Like [`overview_row`], for the step that has failed.
+    pub(super) fn failed_row(&self, step: Step, report: &Report) -> String {
+        let title = self.task().title;
+        match step {
+            Step::Reduced(_) => row(title, report),
+            Step::Official(index) => overview_row(&self.tasks[index], report),
+            Step::Seed { stage, .. } => row(&format!("{title}, {}", self.condition(stage)), report),
+        }
+    }
+
+    /// The end of the report on the step that has failed.
+    pub(super) fn footer(&self, step: Step, report: &Report) -> String {
         let mut rows = verdict::next::commands(report, self.is_single);
         if let Some(Challenge { number, .. }) = self.task().challenge
             && report.conclusion.validity == Validity::Invalid
@@ -67,18 +78,18 @@ impl Outcome<'_> {
         if report.conclusion.headline.as_ref().is_some_and(|headline| headline.limit.is_some()) {
             rows.splice(..0, metrics::targets(report).into_iter().map(|text| ("target", text)));
         }
-        let last_line = match self.searched {
-            Some(Searched::Failed(kind, _)) => {
-                let validity = report.conclusion.validity.max(Validity::Unknown);
-                let outcome =
-                    if validity == Validity::Invalid { "fails" } else { "has no verdict" };
-                let outcome = verdict::colored(outcome, validity);
-                format!(
-                    "{} passes the official test, but {outcome} with {}.",
-                    self.subject(),
-                    kind.phrase()
-                )
-            }
+        if let Step::Reduced(reduction) = step {
+            let (name, value) = reduction.option();
+            rows.insert(0, ("test", format!("the official one, but with {name} {value}")));
+        }
+        let last_line = match step {
+            Step::Seed { stage, .. } => format!(
+                "{} {}{} with {}.",
+                self.subject(),
+                if self.passes_official_tests() { "passes the official test, but " } else { "" },
+                verdict::colored("fails", Validity::Invalid),
+                self.condition(stage)
+            ),
             _ => verdict::last_line(&self.subject(), report),
         };
         format!("{}\n{last_line}\n", verdict::rows(&rows))
@@ -92,9 +103,13 @@ impl Outcome<'_> {
         Some(format!("optional goal {outcome}: {}", goal.limit_in_words()))
     }
 
-    fn success(&self, columns: Option<usize>) -> String {
+    /// The report on a pass, with the metrics and the `summary` of the search.
+    pub(super) fn success(&self, summary: &str, detail: Detail, columns: Option<usize>) -> String {
+        if detail == Detail::Verdict {
+            return self.passed.iter().map(|(_, run)| verdict::headline(run, columns)).collect();
+        }
         let mut parts = Vec::new();
-        for (task, report) in self.runs {
+        for (task, report) in self.passed {
             parts.push(match task.challenge.is_none_or(Challenge::is_official) {
                 true => full::explanation(report, &verdict::head(report), columns),
                 false => without_failed_requests(report, columns),
@@ -106,15 +121,11 @@ impl Outcome<'_> {
             let lines = metrics::targets(report).into_iter().chain(others);
             parts.push(lines.map(|line| full::paragraph(&line, "  ", "    ", columns)).collect());
         }
-        if let Some(Searched::Passed(summary)) = self.searched
-            && !summary.is_empty()
-        {
+        if !summary.is_empty() {
             parts.push(full::paragraph(summary, "", "", columns));
         }
-        let Task { challenge, time_limit, program, .. } = self.task();
-        if let (Some(challenge), Some(limit)) = (challenge, time_limit)
-            && !challenge.has_time_limit(*limit)
-        {
+        let Task { challenge, program, .. } = self.task();
+        if challenge.is_some() && self.task().scored_challenge().is_none() {
             let note = "only a run with the official time limit counts as solved.";
             parts.push(full::paragraph(note, "note: ", "  ", columns));
         }
@@ -153,7 +164,7 @@ pub(super) fn overview_row(task: &Task<'_>, report: &Report) -> String {
     row(&format!("{}{faults}", task.title), report)
 }
 
-pub(super) fn row(title: &str, report: &Report) -> String {
+fn row(title: &str, report: &Report) -> String {
     format!("  {title:34}{}\n", painted(report.state().name()))
 }
 
