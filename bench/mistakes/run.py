@@ -4,11 +4,15 @@
 Each TOML file in this folder has one table per mistake. Its `edits` replace text in the starter's
 main source file. A file's top-level `edits` apply to all of its mistakes. C++ has no starter, so
 its mistakes edit `node.cpp` from this folder.
+
+`naive.toml` has the same form, but lists correct designs. The exit status is 1 unless they pass.
 """
 
 import argparse
 import os
+import re
 import shutil
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -18,7 +22,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-OUTCOMES = ("official", "search", "MISSED", "unknown")
+FAILURES = ("official", "search")
+OUTCOMES = (*FAILURES, "passed", "unknown")
 
 
 @dataclass
@@ -39,20 +44,27 @@ SUPPORT_FILES = {"Json.java", "Node.java", "main.rs", "node.js", "node.py"}
 
 
 @dataclass
-class Mistake:
+class Variant:
     name: str
+    is_correct: bool
     challenge: str
     language: str
     description: str
     edits: list[dict[str, str]]
 
 
-def load() -> Iterator[Mistake]:
+@dataclass
+class Result:
+    outcome: str
+    cpu_seconds: float
+
+
+def load() -> Iterator[Variant]:
     for path in Path(__file__).parent.glob("*.toml"):
         tables = tomllib.loads(path.read_text())
         shared = tables.pop("edits", [])
         for name, table in tables.items():
-            yield Mistake(name, **{**table, "edits": shared + table["edits"]})
+            yield Variant(name, path.stem == "naive", **{**table, "edits": shared + table["edits"]})
 
 
 def execute(folder: Path, *command: str) -> subprocess.CompletedProcess[str]:
@@ -62,37 +74,40 @@ def execute(folder: Path, *command: str) -> subprocess.CompletedProcess[str]:
     )
 
 
-def build(glomers: str, mistake: Mistake, project: Path) -> None:
+def build(glomers: str, variant: Variant, project: Path) -> None:
     def require(*command: str) -> None:
         if (result := execute(project, *command)).returncode:
-            sys.exit(f"{mistake.name}: `{' '.join(command)}` failed:\n{result.stdout}")
+            sys.exit(f"{variant.name}: `{' '.join(command)}` failed:\n{result.stdout}")
 
     if (project / "glomers.toml").exists():
         shutil.rmtree(project)
     project.mkdir(parents=True, exist_ok=True)
-    if mistake.language == "cpp":
+    if variant.language == "cpp":
         shutil.copy(Path(__file__).with_name("node.cpp"), project)
-        settings = f'[project]\nchallenge = "{mistake.challenge}"\nbin = "./node"\n'
+        settings = f'[project]\nchallenge = "{variant.challenge}"\nbin = "./node"\n'
         (project / "glomers.toml").write_text(settings)
     else:
-        require(glomers, "new", ".", "-c", mistake.challenge, "--language", mistake.language)
-    language = LANGUAGES[mistake.language]
+        require(glomers, "new", ".", "-c", variant.challenge, "--language", variant.language)
+    language = LANGUAGES[variant.language]
     [source] = (path for path in project.glob(language.sources) if path.name not in SUPPORT_FILES)
     text = source.read_text()
-    for edit in mistake.edits:
+    for edit in variant.edits:
         if (count := text.count(edit["old"])) != 1:
-            sys.exit(f"{mistake.name}: {edit['old']!r} occurs {count} times in {source.name}")
+            sys.exit(f"{variant.name}: {edit['old']!r} occurs {count} times in {source.name}")
         text = text.replace(edit["old"], edit["new"])
     source.write_text(text)
     require(*(word.replace("{}", source.name) for word in language.build))
 
 
-def judge(glomers: str, challenge: str, project: Path, seed: int) -> str:
-    result = execute(project, glomers, "challenge", challenge, "--virtual", "--seed", str(seed))
+def judge(glomers: str, challenge: str, project: Path, seed: int) -> Result:
+    # A challenge begins with the last failure in its store, so each seed gets a new one.
+    options = ["--virtual", "--seed", str(seed), "--store", f"store/seed-{seed}"]
+    start = cpu_seconds()
+    result = execute(project, glomers, "challenge", challenge, *options)
     (project / f"seed-{seed}.txt").write_text(result.stdout)
-    if result.returncode == 1 and "passes the official test" in " ".join(result.stdout.split()):
-        return "search"
-    return {0: "MISSED", 1: "official"}.get(result.returncode, "unknown")
+    is_of_search = re.search(r"^Challenge .* fails with ", result.stdout, re.MULTILINE)
+    outcomes = {0: "passed", 1: "search" if is_of_search else "official"}
+    return Result(outcomes.get(result.returncode, "unknown"), cpu_seconds() - start)
 
 
 def cpu_seconds() -> float:
@@ -104,19 +119,43 @@ def row(*cells: str) -> None:
     print("|", " | ".join(cells), "|", flush=True)
 
 
-def measure(glomers: str, mistakes: list[Mistake], root: Path, seeds: list[int]) -> None:
-    row("mistake", *(f"seed {seed}" for seed in seeds), "mean CPU seconds")
+def measure(
+    glomers: str, variants: list[Variant], root: Path, seeds: list[int]
+) -> list[list[Result]]:
+    """Prints a table, and returns its rows."""
+    title = "naive solution" if variants[0].is_correct else "mistake"
+    row(title, *(f"seed {seed}" for seed in seeds), "mean CPU seconds")
     row(*["---"] * (len(seeds) + 1), "--:")
-    results = []
-    for mistake in mistakes:
-        project, start = root / mistake.name, cpu_seconds()
-        results.append([judge(glomers, mistake.challenge, project, seed) for seed in seeds])
-        row(mistake.name, *results[-1], f"{(cpu_seconds() - start) / len(seeds):.1f}")
+    rows = []
+    for variant in variants:
+        results = [judge(glomers, variant.challenge, root / variant.name, seed) for seed in seeds]
+        mean = statistics.mean(result.cpu_seconds for result in results)
+        row(variant.name, *(result.outcome for result in results), f"{mean:.1f}")
+        rows.append(results)
     print()
-    for seed, counts in zip(seeds, map(Counter, zip(*results))):
+    return rows
+
+
+def summarize_mistakes(rows: list[list[Result]], seeds: list[int]) -> None:
+    for seed, column in zip(seeds, zip(*rows)):
+        counts = Counter(result.outcome for result in column)
         print(f"- Seed {seed}:", ", ".join(f"{counts[outcome]} {outcome}" for outcome in OUTCOMES))
-    caught = sum(set(outcomes) <= {"official", "search"} for outcomes in results)
-    print(f"\n{caught} of {len(mistakes)} mistakes fail their challenge with every seed.")
+    caught = sum(all(result.outcome in FAILURES for result in results) for results in rows)
+    print(f"\n{caught} of {len(rows)} mistakes fail their challenge with every seed.")
+    if times := [it.cpu_seconds for results in rows for it in results if it.outcome in FAILURES]:
+        print(f"The median CPU time to a failure is {statistics.median(times):.1f} s.")
+    print()
+
+
+def report(glomers: str, variants: list[Variant], root: Path, seeds: list[int]) -> None:
+    if mistakes := [variant for variant in variants if not variant.is_correct]:
+        summarize_mistakes(measure(glomers, mistakes, root, seeds), seeds)
+    if solutions := [variant for variant in variants if variant.is_correct]:
+        rows = measure(glomers, solutions, root, seeds)
+        passed = sum(all(result.outcome == "passed" for result in results) for results in rows)
+        print(f"{passed} of {len(rows)} naive solutions pass their challenge with every seed.")
+        if passed < len(rows):
+            sys.exit(1)
 
 
 def integers(text: str) -> list[int]:
@@ -132,21 +171,21 @@ def main() -> None:
     parser.add_argument("--build-only", action="store_true", help="run no challenges")
     args = parser.parse_intermixed_args()
     glomers = os.path.abspath(shutil.which(args.glomers) or sys.exit(f"cannot run {args.glomers}"))
-    mistakes = [mistake for mistake in load() if mistake.name.startswith(tuple(args.prefixes))]
-    mistakes.sort(key=lambda mistake: mistake.name)
+    variants = [variant for variant in load() if variant.name.startswith(tuple(args.prefixes))]
+    variants.sort(key=lambda variant: variant.name)
     for prefix in args.prefixes:
-        if not any(mistake.name.startswith(prefix) for mistake in mistakes):
-            parser.error(f"no mistake's name starts with {prefix}")
+        if not any(variant.name.startswith(prefix) for variant in variants):
+            parser.error(f"no name starts with {prefix}")
     with tempfile.TemporaryDirectory() as temporary:
         root = Path(args.keep or temporary)
         # Rust projects share a target folder, so that their dependencies are built once.
         os.environ["CARGO_TARGET_DIR"] = str(root.resolve() / "target")
-        for mistake in mistakes:
-            build(glomers, mistake, root / mistake.name)
+        for variant in variants:
+            build(glomers, variant, root / variant.name)
             if args.build_only:
-                print(f"{mistake.name}: {mistake.description}", flush=True)
+                print(f"{variant.name}: {variant.description}", flush=True)
         if not args.build_only:
-            measure(glomers, mistakes, root, args.seeds)
+            report(glomers, variants, root, args.seeds)
 
 
 if __name__ == "__main__":
