@@ -14,6 +14,7 @@ mod records;
 pub mod report;
 mod source;
 mod watch;
+mod weaker;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -29,7 +30,7 @@ use glomers_workbench::workloads::Definition;
 
 use self::examination::Examination;
 use self::functions::Names;
-use self::pass::{Operations, Pass};
+use self::pass::{Operations, Origin, Pass};
 use self::source::Metadata;
 pub(crate) use self::source::function_names;
 pub use self::source::{OpenError, Source};
@@ -85,6 +86,16 @@ pub struct Answer {
     pub seed: Option<u64>,
 }
 
+/// A history that has been checked, and can be checked again.
+pub(crate) struct Checked {
+    pub(crate) answer: Answer,
+    guessed: Guessed,
+    source: Source,
+}
+
+/// The name of the checker, if it was guessed.
+type Guessed = Option<&'static str>;
+
 /// What a pass found out that requires another pass.
 enum Retry {
     /// The checker needs this missing invocation first.
@@ -104,7 +115,45 @@ enum Retry {
 /// A text is read again if its times contradict the order of its lines, or if several layouts fit
 /// it. If their verdicts differ, the answer is `unknown` and names two of them.
 pub fn check(path: &Path, source: Source, question: &Question, watch: &Watch) -> Answer {
-    let Source { mut origin, options, mut metadata } = source;
+    Checked::new(path, source, question, watch).answer
+}
+
+impl Checked {
+    fn new(path: &Path, mut source: Source, question: &Question, watch: &Watch) -> Self {
+        let (mut answer, guessed) = ask(path, &mut source, question, watch);
+        match (answer.validity, guessed.and(answer.checked_as.as_ref())) {
+            (Validity::Valid, Some(_)) => answer.sentence += " The checker was guessed.",
+            (Validity::Invalid, Some(checker)) => {
+                answer.sentence += &format!(" The checker ({checker}) was guessed.");
+            }
+            _ => {}
+        }
+        Self { answer, guessed, source }
+    }
+
+    /// The answer with the option of a weaker model that accepts the history, if a guessed one has
+    /// rejected it. This may take longer than the check itself.
+    pub(crate) fn with_weaker_model(
+        mut self,
+        question: &Question,
+        watch: &Watch,
+    ) -> Option<Answer> {
+        let is_text = matches!(self.source.origin, Origin::Text(_));
+        let guessed =
+            self.guessed.filter(|_| is_text && self.answer.validity == Validity::Invalid)?;
+        let (option, _) =
+            weaker::questions(guessed, question).into_iter().find(|(_, weaker)| {
+                ask(&self.answer.path, &mut self.source, weaker, watch).0.validity
+                    == Validity::Valid
+            })?;
+        self.answer.sentence += &format!(" The history is valid with `{option}`.");
+        Some(self.answer)
+    }
+}
+
+/// Reads a history as often as one question needs.
+fn ask(path: &Path, source: &mut Source, question: &Question, watch: &Watch) -> (Answer, Guessed) {
+    let Source { origin, options, metadata } = source;
     // A run is judged by its own rules, unless the question names a checker.
     let is_compat = metadata.facts.policy == Policy::Maelstrom
         && question.checker.is_none()
@@ -113,21 +162,21 @@ pub fn check(path: &Path, source: Source, question: &Question, watch: &Watch) ->
         mode: if is_compat { Mode::Compat } else { question.mode },
         ..question.clone()
     };
-    let settled = settle(&options, |options| {
+    let settled = settle(options, |options| {
         let (mut options, mut missing) = (options.clone(), None);
         let mut literal: Option<Box<(Answer, Value)>> = None;
         loop {
             let mut pass = origin.pass(&options, metadata.unfinished, watch);
             metadata.format = pass.format();
             let zero = literal.as_ref().map(|literal| &literal.1);
-            match examine(path, &mut pass, &metadata, question, watch, missing.as_deref(), zero) {
-                Ok(answer) => {
+            match examine(path, &mut pass, metadata, question, watch, missing.as_deref(), zero) {
+                Ok((answer, guessed)) => {
                     let answer = match literal {
                         Some(literal) => settle_zero(*literal, answer, question),
                         None => answer,
                     };
                     let validity = answer.validity;
-                    return Reading::new(answer, validity, pass.layout().cloned());
+                    return Reading::new((answer, guessed), validity, pass.layout().cloned());
                 }
                 Err(Retry::Missing(beginning)) => missing = Some(beginning),
                 Err(Retry::KeepSessions) => options.keeps_sessions = true,
@@ -136,16 +185,16 @@ pub fn check(path: &Path, source: Source, question: &Question, watch: &Watch) ->
         }
     });
     match settled {
-        Ok(Reading { result: mut answer, layout, .. }) => {
+        Ok(Reading { result: (mut answer, guessed), layout, .. }) => {
             if let Some(layout) = layout {
                 answer.results.insert("layout", layout.to_value());
             }
-            answer
+            (answer, guessed)
         }
         Err(_) if watch.interrupt().is_raised() => {
-            undecided(path, "The check was interrupted.", metadata.seed)
+            (undecided(path, "The check was interrupted.", metadata.seed), None)
         }
-        Err(ambiguity) => undecided(path, &ambiguity.to_string(), metadata.seed),
+        Err(ambiguity) => (undecided(path, &ambiguity.to_string(), metadata.seed), None),
     }
 }
 
@@ -175,12 +224,12 @@ pub(crate) fn check_at(
     layout: &LayoutOptions,
     question: &Question,
     watch: &Watch,
-) -> Result<Answer, OpenError> {
+) -> Result<Checked, OpenError> {
     let source = match trace {
         Some(mapping) => Source::open_trace(path, mapping, watch)?,
         None => Source::open(path, watch)?.with_layout(layout.clone()),
     };
-    Ok(check(path, source, question, watch))
+    Ok(Checked::new(path, source, question, watch))
 }
 
 /// Reads a history once. The checker sees the `missing` invocation before all other entries, and
@@ -196,7 +245,7 @@ fn examine(
     watch: &Watch,
     missing: Option<&Operation>,
     zero: Option<&Value>,
-) -> Result<Answer, Retry> {
+) -> Result<(Answer, Guessed), Retry> {
     let mut operations: Operations<'_> = Box::new(&mut *pass);
     if question.has_initial_transaction {
         operations = after_initial_transaction(operations);
@@ -222,7 +271,7 @@ fn examine(
     beginning.iter_mut().for_each(|operation| names.rename(operation));
     let chosen = if beginning.is_empty() {
         if let Some(answer) = examination::without_operations(path, metadata) {
-            return Ok(answer);
+            return Ok((answer, None));
         }
         Err(damage
             .take()
@@ -240,7 +289,9 @@ fn examine(
             Examination::new(choice, recognition.keys(), metadata, question.mode)
         }
         // If the damage comes so early that nothing can be recognized, report the damage.
-        Err(reason) => return Ok(undecided(path, &damage.unwrap_or(reason), metadata.seed)),
+        Err(reason) => {
+            return Ok((undecided(path, &damage.unwrap_or(reason), metadata.seed), None));
+        }
     };
     missing.into_iter().for_each(|operation| examination.workload.observe(operation));
     beginning.iter().for_each(|operation| examination.observe(operation));
@@ -289,6 +340,7 @@ fn examine(
     let zero = zero.filter(|zero| question.initial.as_ref().is_none_or(|initial| initial == zero));
     // The next pass decides if the odd value may stand for a missing one.
     examination.doubt = doubt.filter(|_| zero.is_none());
+    let guessed = examination.guess.checker;
     let mut answer = examination.finish(path, damage, refuted, layout, metadata.seed);
     let indices = layout.map_or(&[][..], Layout::recorded_indices);
     if !indices.is_sorted() {
@@ -303,7 +355,7 @@ fn examine(
     }
     match zero.filter(|_| answer.validity == Validity::Invalid) {
         Some(zero) => Err(Retry::Zero(Box::new((answer, zero)))),
-        None => Ok(answer),
+        None => Ok((answer, guessed)),
     }
 }
 

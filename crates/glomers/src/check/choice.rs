@@ -33,7 +33,7 @@ pub(super) struct Choice {
 /// A guess based on the beginning of a history. The rest of the history may contradict it.
 #[derive(Debug, Default)]
 pub(super) struct Guess {
-    checker: Option<&'static str>,
+    pub(super) checker: Option<&'static str>,
     keys: Option<Keys>,
 }
 

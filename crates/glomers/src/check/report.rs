@@ -46,7 +46,7 @@ fn describe(answer: &Answer, text: &mut String) {
         escape(&answer.sentence)
     );
     let others: Vec<&Finding> =
-        answer.findings.iter().filter(|finding| finding.sentence != answer.sentence).collect();
+        answer.findings.iter().filter(|it| !answer.sentence.starts_with(&it.sentence)).collect();
     for finding in others.iter().take(SHOWN) {
         let _ = writeln!(text, "  - {}", escape(&finding.sentence));
     }

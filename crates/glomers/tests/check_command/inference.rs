@@ -105,3 +105,24 @@ fn a_history_of_another_shape_is_unknown_until_the_checker_is_named() {
     }
     assert!(mistakes.is_empty(), "{}", mistakes.join("\n"));
 }
+
+#[test]
+fn a_guess_is_part_of_the_verdict_with_the_strictest_model_that_accepts_the_history() {
+    let stale =
+        "txn [[:append 1 1]]; txn [[:r 1 nil]] > [[:r 1 []]]; txn [[:r 1 nil]] > [[:r 1 [1]]]";
+    let sandbox = Sandbox::new();
+    let check = |options: &str| sandbox.glomers(format!("check history.edn {options}"));
+    for (history, option) in [
+        ("enqueue 1; enqueue 2; dequeue nil > 2; dequeue nil > 1", "--checker total-queue"),
+        (stale, "--consistency-models strong-session-serializable"),
+    ] {
+        sandbox.write("history.edn", edn(history));
+        let said = format!("was guessed. The history is valid with `{option}`.");
+        check("").expect_code(1).expect_said(&[&said]);
+        check(option).expect_code(0);
+    }
+    check("--consistency-models strict-serializable").expect_said(&["was guessed.\n"]);
+    sandbox.write("history.edn", edn("enqueue 1; dequeue nil > 2"));
+    check("").expect_code(1).expect_said(&["The checker (queue) was guessed.\n"]);
+    assert!(!check("--checker queue").expect_code(1).stdout.contains("guessed"));
+}

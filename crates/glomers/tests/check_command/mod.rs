@@ -234,7 +234,7 @@ fn junit_has_a_test_for_each_history() {
         <testsuite name="glomers check" tests="3" skipped="0" errors="1" failures="1">
             <testcase name="valid.edn" classname="register"/>
             <testcase name="invalid.edn" classname="register">
-                <failure message="The history is not linearizable: client 0 read 2 after client 0 wrote 1." type="invalid">The history is not linearizable: client 0 read 2 after client 0 wrote 1.
+                <failure message="The history is not linearizable: client 0 read 2 after client 0 wrote 1. The checker (register) was guessed." type="invalid">The history is not linearizable: client 0 read 2 after client 0 wrote 1.
     In the history: indices 0, 1, 2, 3.</failure>
             </testcase>
             <testcase name="cut.edn" classname="unknown">

@@ -23,6 +23,9 @@ pub(crate) fn check(
     question: &Question,
     _time_limit: Option<Duration>,
 ) -> Result<Ended, CliError> {
-    let answer = check::check_at(path, trace, layout, question, &Watch::default())?;
+    let watch = Watch::default();
+    let checked = check::check_at(path, trace, layout, question, &watch)?;
+    let first = checked.answer.clone();
+    let answer = checked.with_weaker_model(question, &watch).unwrap_or(first);
     Ok(Ended { answer, signal: None })
 }

@@ -22,6 +22,9 @@ const INTERVAL: Duration = Duration::from_millis(100);
 /// How long an interrupted check may take to return its verdict.
 const GRACE_PERIOD: Duration = Duration::from_secs(1);
 
+/// How long a verdict waits for the search for a weaker model that accepts the history.
+const WEAKER_MODEL_TIMEOUT: Duration = Duration::from_secs(3);
+
 /// The stack size of the checking thread in bytes, the same as a main thread's.
 const STACK: usize = 8 << 20;
 
@@ -55,9 +58,17 @@ pub(crate) fn check(
         let (path, question, watch) = (path.to_owned(), question.clone(), watch.clone());
         let (trace, layout) = (trace.cloned(), layout.clone());
         let work = move || {
-            let answer = check::check_at(&path, trace.as_ref(), &layout, &question, &watch);
             // Sending fails if the caller has stopped waiting, and then the answer is not needed.
-            let _ = sender.send(answer);
+            let send = |answer| drop(sender.send(answer));
+            match check::check_at(&path, trace.as_ref(), &layout, &question, &watch) {
+                Ok(checked) => {
+                    send(Ok(checked.answer.clone()));
+                    if let Some(answer) = checked.with_weaker_model(&question, &watch) {
+                        send(Ok(answer));
+                    }
+                }
+                Err(error) => send(Err(error)),
+            }
         };
         thread::Builder::new().stack_size(STACK).spawn(work).map_err(CliError::Thread)?
     };
@@ -71,7 +82,12 @@ pub(crate) fn check(
         let received = receiver.recv_timeout(step);
         let number = u8::try_from(signal.load(Ordering::Relaxed)).ok().filter(|&number| number > 0);
         match received {
-            Ok(answer) => return Ok(Ended { answer: answer?, signal: number }),
+            Ok(first) => {
+                let left = time_limit.unwrap_or(Duration::MAX).saturating_sub(elapsed);
+                let answer = receiver.recv_timeout(left.min(WEAKER_MODEL_TIMEOUT)).unwrap_or(first);
+                watch.interrupt().raise();
+                return Ok(Ended { answer: answer?, signal: number });
+            }
             Err(RecvTimeoutError::Disconnected) => match worker.join() {
                 Err(panic) => std::panic::resume_unwind(panic),
                 Ok(()) => unreachable!("a worker that returns has sent its answer"),
