@@ -117,6 +117,10 @@ fn print_usage(root: &clap::Command, argv: &[String], error: &clap::Error) -> Ex
         let _ = error.print();
         return ExitStatus::Valid;
     }
+    if argv.len() == 1 {
+        output::note(&help::overview(root));
+        return ExitStatus::BadArguments;
+    }
     output::note(error.render().ansi().to_string().trim_end());
     if let Some(advice) = advice_on_challenge(root, argv, error) {
         output::note(&advice);

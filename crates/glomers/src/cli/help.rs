@@ -8,6 +8,8 @@ use std::fmt::Write;
 use clap::builder::StyledStr;
 use clap::{Arg, Command};
 
+use crate::text::wrap;
+
 /// The groups of `glomers --help`. The last group also gets every command that is not listed.
 const GROUPS: [(&str, &str); 4] = [
     ("Getting started", "new challenge test why serve"),
@@ -15,6 +17,9 @@ const GROUPS: [(&str, &str); 4] = [
     ("Learning", "explain doc playground demo"),
     ("Other commands", "check store export"),
 ];
+
+/// The commands that `glomers` without arguments describes. It only names the others.
+const COMMON_COMMANDS: &str = "new challenge test sweep why shrink keep check serve doc";
 
 /// The commands with too many options for one screen, and the options that their `-h` shows.
 const COMMON_OPTIONS: [(&str, &str); 5] = [
@@ -54,17 +59,36 @@ pub(super) fn arrange(root: Command) -> Command {
         with_examples(if is_sweep { command.mut_args(with_sweep_default) } else { command })
     });
     let heading = *root.get_styles().get_header();
-    let literal = *root.get_styles().get_literal();
     let mut template = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
-    for (title, commands) in groups(&root) {
-        let _ = writeln!(template, "\n{heading}{title}:{heading:#}");
-        for command in commands {
-            let about = text(command.get_about());
-            let _ = writeln!(template, "  {literal}{:<11}{literal:#}  {about}", command.get_name());
-        }
-    }
+    template.extend(groups(&root).map(|(title, commands)| section(&root, title, &commands)));
     let _ = write!(template, "\n{heading}Options:{heading:#}\n{{options}}{{after-help}}");
     root.help_template(template)
+}
+
+/// What `glomers` without arguments prints. It fits on one screen.
+pub(super) fn overview(root: &Command) -> String {
+    let all = groups(root).into_iter().flat_map(|(_, commands)| commands);
+    let (common, others): (Vec<_>, Vec<_>) =
+        all.partition(|command| has_word(COMMON_COMMANDS, command.get_name()));
+    let others = Vec::from_iter(others.into_iter().map(Command::get_name)).join(", ");
+    format!(
+        "{}\n\n{}\n{}\n{}\n\nFor more, run `glomers --help` or `glomers COMMAND -h`.",
+        wrap::lines(&text(root.get_about()), "", ""),
+        root.clone().render_usage().ansi(),
+        section(root, "Common commands", &common),
+        wrap::lines(&others, "Other commands: ", "  "),
+    )
+}
+
+/// An empty line, a heading, and a line for each command.
+fn section(root: &Command, title: &str, commands: &[&Command]) -> String {
+    let (heading, literal) = (root.get_styles().get_header(), root.get_styles().get_literal());
+    let mut lines = format!("\n{heading}{title}:{heading:#}\n");
+    for command in commands {
+        let about = text(command.get_about());
+        let _ = writeln!(lines, "  {literal}{:<11}{literal:#}  {about}", command.get_name());
+    }
+    lines
 }
 
 /// The visible commands, with the title of each group.
@@ -167,7 +191,8 @@ mod tests {
     #[test]
     fn the_lists_name_commands_and_options_that_exist() {
         let root = definition();
-        for name in GROUPS.iter().flat_map(|(_, names)| names.split(' ')) {
+        let lists = GROUPS.iter().map(|(_, names)| *names).chain([COMMON_COMMANDS]);
+        for name in lists.flat_map(|names| names.split(' ')) {
             assert!(root.find_subcommand(name).is_some(), "{name}");
         }
         for (names, options) in COMMON_OPTIONS {

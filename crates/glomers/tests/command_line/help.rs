@@ -17,6 +17,16 @@ fn options_of(help: &str) -> Vec<&str> {
 }
 
 #[test]
+fn without_arguments_one_screen_names_every_command() {
+    let sandbox = Sandbox::new();
+    let ended = sandbox.glomers("");
+    ended.expect_code(254).expect_noted(&super::subcommands(&sandbox.glomers("--help").stdout));
+    // The last line has the program's path.
+    let fits = ended.stderr.lines().rev().skip(1).all(|line| line.len() <= 80);
+    assert!(fits && ended.stderr.lines().count() <= 22, "{}", ended.stderr);
+}
+
+#[test]
 fn the_manual_covers_every_command_and_option() {
     let sandbox = Sandbox::new();
     sandbox.glomers("man man").expect_code(0);
