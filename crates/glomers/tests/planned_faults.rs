@@ -228,7 +228,8 @@ fn shards_and_json_have_the_same_coverage() {
     assert_eq!(json["strategies"], results["strategies"]);
     assert_eq!(json["strategies"][0]["name"], "points");
     assert!(
-        merged.contains("planned runs") && merged.lines().all(|line| ended.stderr.contains(line)),
+        merged.contains("planned faults, and")
+            && merged.lines().all(|line| ended.stderr.contains(line)),
         "{merged}"
     );
 }

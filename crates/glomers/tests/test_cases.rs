@@ -48,6 +48,12 @@ fn honest_errors_interrupt_cases_and_an_expected_error_hides_no_bug() {
     let ended = sweep(&sandbox, 6, "-x --format junit");
     ended.expect_code(1).expect_noted(&["Row 1 is wrong", "lost reply, at api → store \"add\""]);
     ended.expect_said(&["<testcase name=\"deposit\"", "message=\"got 102, not 101\""]);
+    let screen = Vec::from_iter(ended.stderr.lines().rev().take(23)).concat();
+    for part in ["wrong    got 102", "reply lost: add", "planned faults", "glomers shrink"] {
+        assert!(screen.contains(part), "{part}:\n{}", ended.stderr);
+    }
+    let page = sandbox.read("sweep.html");
+    assert_eq!(page.matches("<h2><span class=\"badge invalid\">").count(), 1, "{page}");
     assert!(!sandbox.read("node-logs/test.log").contains("balance"), "only one case has run");
     assert!(!sandbox.read("run.json").contains("ruled"), "the plan has no verdict");
     sandbox.glomers("check store/latest").expect_code(1);

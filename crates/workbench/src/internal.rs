@@ -31,7 +31,9 @@ pub use crate::search::sweep::limits::Limits;
 pub use crate::search::sweep::probe::baseline::{ProbeError, baseline, fit_to_test};
 pub use crate::search::sweep::probe::{Subject, is_nondeterministic, probe};
 pub use crate::search::sweep::problems::Problem;
-pub use crate::search::sweep::report::{doubts, unjudged, with_partial_results};
+pub use crate::search::sweep::report::{
+    describe_tried, doubts, is_in_rows, unjudged, with_partial_results,
+};
 pub use crate::search::sweep::rows::CaseRow;
 pub use crate::search::sweep::strategies::{STRATEGIES, Strategy};
 pub use crate::verdict::decision::{Outcome, decide};

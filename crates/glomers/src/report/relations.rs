@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use askama::Template;
 
+use super::findings::{self, Finding};
 use super::page::title::{test_name, title};
 use super::page::{one_file, style_sheet};
 use crate::platform::atomic_file;
@@ -26,6 +27,17 @@ pub(super) struct SweepPage<'a> {
     pub(super) around_run: [&'a str; 2],
     /// The style, if the page must work without a server.
     pub(super) inlined: Option<String>,
+}
+
+impl SweepPage<'_> {
+    /// The findings that count, and the others. Each comes with the ID of its element.
+    fn findings(&self) -> [Vec<(String, Finding<'_>)>; 2] {
+        let all = (1..).zip(findings::of(self.sweep)).map(|(index, finding)| match finding.row {
+            Some((number, _)) => (format!("row-{number}"), finding),
+            None => (format!("group-{index}"), finding),
+        });
+        all.partition::<Vec<_>, _>(|(_, finding)| finding.counts()).into()
+    }
 }
 
 /// Records that a run was shrunk from `original`. An original in another store is not changed.

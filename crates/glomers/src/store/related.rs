@@ -4,7 +4,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use glomers_workbench::internal::{CaseTable, Effects, Grid};
+use glomers_workbench::internal::{CaseTable, Doubt, Effects, Grid};
 use serde::{Deserialize, Serialize};
 
 use super::run_directory::{reading, start_of};
@@ -32,11 +32,13 @@ pub(crate) struct Sweep {
     pub(crate) title: String,
     pub(crate) verdict: String,
     pub(crate) groups: Vec<Group>,
-    /// The seeds that are unknown or excused.
+    /// The seeds that are unknown, interrupted, late or inconclusive.
     #[serde(default)]
     pub(crate) doubts: Vec<Group>,
     /// The verdict in one word. Released versions recorded only invalid sweeps.
     pub(crate) state: Option<String>,
+    /// How much of its plan it has tried, as a sentence.
+    pub(crate) tried: Option<String>,
     #[serde(default)]
     pub(crate) grids: Vec<Grid>,
     #[serde(default)]
@@ -56,6 +58,12 @@ pub(crate) struct Group {
     pub(crate) run: Option<String>,
     #[serde(default)]
     pub(crate) details: Vec<FailedSeed>,
+    /// Whether the sweep's rows say all that is wrong with these seeds.
+    #[serde(default)]
+    pub(crate) is_in_rows: bool,
+    /// Whether it is a doubt that keeps the sweep from being valid.
+    #[serde(default)]
+    pub(crate) blocks_verdict: bool,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -66,6 +74,14 @@ pub(crate) struct FailedSeed {
     pub(crate) faults: Vec<String>,
     /// The command line that runs only this seed. Empty if another version ran the sweep.
     pub(crate) command: String,
+}
+
+impl Group {
+    /// Its kinds, as reports and pages call them.
+    pub(crate) fn label(&self) -> String {
+        let kinds = self.kinds.iter().map(|it| Doubt::label(it.trim_start_matches("workload: ")));
+        Vec::from_iter(kinds).join(", ")
+    }
 }
 
 impl Related {

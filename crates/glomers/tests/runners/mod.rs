@@ -52,7 +52,8 @@ fn sweep_as_in_guide(sandbox: &Sandbox, heading: &str) -> String {
     let ended = sweep(sandbox, table.expect("it has a listing"), "--seeds 4..7");
     ended.expect_code(0).expect_said(&["3 interrupted", "--seeds 0..4 has them all"]);
     assert!(!ended.stdout.contains(SELECTION_PROBLEM), "{}", ended.stdout);
-    let run = ended.stdout.lines().find_map(|line| line.strip_prefix("Stored seed 4 (excused): "));
+    let run =
+        ended.stdout.lines().find_map(|line| line.strip_prefix("Stored seed 4 (interrupted): "));
     let log = sandbox.path().join(run.expect("it is stored")).join("node-logs/test.log");
     std::fs::read_to_string(log).expect("it is written")
 }

@@ -347,7 +347,7 @@ fn an_interrupted_sweep_says_how_to_replay_its_failures() {
     }
     let sandbox = Sandbox::new();
     let log = sandbox.path().join("log");
-    let options = "--time-limit 1 --seeds 0..1000000";
+    let options = "--time-limit 1 --seeds 0..1000000 --out results";
     let mut command = sandbox
         .command(format!("sweep -w echo --bin {} {options} -- wrong-echo", program("hostile")));
     let log_file = std::fs::File::create(&log).expect("writable");

@@ -64,7 +64,9 @@ fn a_node_with_one_thread_gets_no_seed_with_stalls() {
     }
     let sandbox = Sandbox::new();
     let line = format!("sweep -w echo --seeds 0..4 --out all --bin {}", program("echo"));
-    sandbox.glomers(line).expect_code(0).expect_said(&["on one thread"]);
+    let ended = sandbox.glomers(line);
+    ended.expect_code(0).expect_said(&["on one thread"]);
+    assert!(!ended.stdout.contains("outages"), "only a service has them:\n{}", ended.stdout);
     let results = std::fs::read_to_string(sandbox.path().join("all")).unwrap();
     assert!(!results.contains("stalls of threads"), "{results}");
 }

@@ -6,7 +6,6 @@ use clap::Args;
 use glomers_protocol::text::{count, escape};
 use glomers_workbench::internal::{Acceptance, unjudged};
 
-use super::sweep::replay_commands;
 use super::sweep::summary::Summary;
 use crate::cli::args::store::StoreArgument;
 use crate::cli::cluster::read_accepted;
@@ -80,21 +79,20 @@ impl MergeArguments {
         let roster = header.as_ref().map(|it| it.roster.clone()).unwrap_or_default();
         let mut summary = Summary::of_sweep(workload, &seeds, &report, roster, 0);
         // The results of earlier versions don't show which entries they have matched.
-        summary.details.extend(current.map(|_| notes));
+        summary.notes.extend(current.map(|_| notes));
         let argv = current.map(|header| header.argv.as_slice());
-        summary.details.extend(argv.map(|argv| replay_commands(&report, argv)));
         summary.add_suspects(&report, argv);
-        summary.add_page(&report, header.iter().flat_map(|it| it.grids.clone()).collect(), argv);
+        summary.add_seeds(&report, header.iter().flat_map(|it| it.grids.clone()).collect(), argv);
         summary.print_details(self.format)?;
         if let Some(cluster) = cluster {
             summary.offer_rows(cluster, seeds, &self.store.path);
         }
         summary.store = Some(self.store.path);
         // Without this line, stdout is the same as that of a single process with `--out`.
-        if let Some(line) = summary.write_page() {
-            output::note(&line);
+        if let Some(page) = summary.write_page() {
+            output::note(&format!("Report: {page}"));
         }
-        summary.publish_verdict(self.format)?;
+        summary.publish_verdict(None, self.format)?;
         Ok(ExitStatus::of(summary.validity))
     }
 }

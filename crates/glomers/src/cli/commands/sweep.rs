@@ -1,6 +1,7 @@
 //! `glomers sweep`: one test, many seeds, all CPUs.
 
 mod budget;
+mod ending;
 mod examples;
 mod exhaustive;
 mod probing;
@@ -17,15 +18,13 @@ use std::time::Duration;
 
 use clap::Args;
 use glomers_check::Mode;
-use glomers_protocol::text::{escape, escape_lines};
+use glomers_protocol::text::escape;
 use glomers_workbench::executor::ExecuteError;
 use glomers_workbench::internal::{Acceptance, Campaign, ProbeError, STRATEGIES};
 use glomers_workbench::plan::{KillStorage, Plan};
-use glomers_workbench::search::sweep::Report;
 use glomers_world::internal::used_files;
 
 use self::budget::{Budget, NO_END};
-use self::examples::MAX_STORED;
 use self::probing::Probed;
 use self::run::Test;
 use crate::cli::args::{Sources, limits, values};
@@ -38,7 +37,6 @@ use crate::cli::{baseline, cluster};
 use crate::execution::shard::ShardArgument;
 use crate::store::sweep_file::TestIdentity;
 use crate::store::sweep_file::shard::Shard;
-use crate::text::shell;
 
 /// The options of `glomers sweep`.
 #[derive(Debug, Args)]
@@ -220,20 +218,6 @@ pub(super) fn is_interrupted(ended: Result<(), ExecuteError>) -> Result<bool, Ex
         Err(ExecuteError::Canceled) => Ok(true),
         ended => ended.map(|()| false),
     }
-}
-
-/// The commands that replay and store the shortest failure of each group.
-pub(crate) fn replay_commands(report: &Report, command_line: &[String]) -> String {
-    let mut text = String::new();
-    for group in report.groups().iter().take(MAX_STORED) {
-        let seed = group.seeds[0];
-        let command = shell::command_line(&shell::with_seeds(command_line, seed));
-        text.push_str(&format!("To replay and store seed {seed}:\n  {command}\n"));
-    }
-    if !text.is_empty() {
-        text.push('\n');
-    }
-    escape_lines(&text)
 }
 
 /// Warns about the options with which the nodes are not required to recover from faults.

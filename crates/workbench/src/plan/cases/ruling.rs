@@ -53,7 +53,8 @@ impl Reason {
         match self {
             Self::Arrival | Self::Transient => (
                 Wrong,
-                "The case passes if the request never arrives, but fails if it has taken effect.",
+                "The case passes if the request is lost, and fails if the request takes effect \
+                 despite the fault.",
             ),
             Self::Lasting => {
                 (Wrong, "The case gets this result even if it asks after the recovery.")

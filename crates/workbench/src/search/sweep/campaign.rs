@@ -23,7 +23,7 @@ use super::grid::{self, Grid};
 use super::limits::Limits;
 use super::probe::Subject;
 use super::seed::{PROBE, Scope, Seed};
-use super::setup::{Reason, Setup, require};
+use super::setup::{Reason, Setup, relevant_if};
 use super::strategies::{STRATEGIES, Strategy};
 use super::turn::{Draft, Turn};
 use crate::plan::Plan;
@@ -224,16 +224,24 @@ impl Campaign {
 
     /// Each strategy, with the reason if it gets no seeds.
     pub fn roster(&self) -> Roster {
-        let entry = |it: &Strategy| (it.name.to_owned(), takes_part(it, &self.setup).err());
+        let (mut strategies, mut irrelevant) = (Vec::new(), Vec::new());
+        for strategy in STRATEGIES {
+            let reason = takes_part(strategy, &self.setup).err();
+            if let Some(Reason::Irrelevant(_)) = reason {
+                irrelevant.push(strategy.name.to_owned());
+            }
+            strategies.push((strategy.name.to_owned(), reason.map(|it| it.to_string())));
+        }
         let left_out = self
             .probe_seeds
             .is_empty()
             .then(|| "had a failure, which --strategy leaves unjudged".to_owned());
         let probe = (!self.subject().failed_runs.is_empty()).then(|| (PROBE.to_owned(), left_out));
-        let strategies = STRATEGIES.iter().map(entry).chain(probe).collect();
+        strategies.extend(probe);
         let cases = self.setup.survey().map(|survey| survey.cases.clone()).unwrap_or_default();
         let reads_state = self.setup.base.hosts().iter().any(|host| host.has_state);
-        Roster { strategies, cases, reads_state, state_file: self.subject().state_file.clone() }
+        let state_file = self.subject().state_file.clone();
+        Roster { strategies, irrelevant, state_file, cases, reads_state }
     }
 
     /// The tables of the planned runs, without results.
@@ -244,7 +252,7 @@ impl Campaign {
 }
 
 fn takes_part(strategy: &Strategy, setup: &Setup) -> Result<(), Reason> {
-    require(setup.limits.selects(strategy.name), "not selected by --strategy")?;
+    relevant_if(setup.limits.selects(strategy.name), "not selected by --strategy")?;
     (strategy.applies)(setup)
 }
 

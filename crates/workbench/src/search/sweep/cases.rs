@@ -106,6 +106,12 @@ impl SeedResult {
         self.cases.iter().any(|it| it.counts() && it.reason.verdict().validity() == validity)
             && self.problems.iter().all(|problem| problem.validity() < validity)
     }
+
+    /// Like [`Self::has_rows`], but the rows of servers count too.
+    pub(super) fn is_in_rows(&self) -> bool {
+        let failures = || self.problems.iter().filter(|it| it.validity() == Validity::Invalid);
+        self.has_rows() || failures().next().is_some() && failures().all(|it| it.server.is_some())
+    }
 }
 
 impl CaseTable {
@@ -132,11 +138,6 @@ impl CaseTable {
             }
         }
         Self { tallies, rows: rows::of(results), reads_state: roster.reads_state }
-    }
-
-    /// A table with one line for each row, if there are any. Text from programs is escaped.
-    pub fn overview(&self) -> String {
-        rows::overview(&self.rows)
     }
 
     /// A paragraph on how much the sweep has shown, if any case has met a fault.

@@ -205,7 +205,7 @@ impl<'a> PlanCoverage<'a> {
 
     pub(super) fn total(&self) -> String {
         let (tried, random) = (self.tried.len(), count(self.random_seeds, "random seed"));
-        format!("Tried {tried} of {} planned runs, and {random}", self.size.trials)
+        format!("Tried {tried} of {} planned faults, and {random}", self.size.trials)
     }
 
     /// How many planned runs were tried, and how many there are.
@@ -294,7 +294,10 @@ impl fmt::Display for PlanCoverage<'_> {
             0 => Ok(()),
             left => row(
                 "left",
-                &format!("{}; --seeds 0..{seeds} has them all", count(left as u64, "planned run")),
+                &format!(
+                    "{}; --seeds 0..{seeds} has them all",
+                    count(left as u64, "planned fault")
+                ),
             ),
         }
     }

@@ -1,6 +1,7 @@
 //! The seeds that have not failed, but that deserve a look.
 
 use super::{SeedResult, Verdict};
+use crate::plan::cases::CaseVerdict;
 use crate::similarity::pattern;
 
 /// Why a seed is not plainly valid, the most serious reason first. Seeds with equal doubts are
@@ -36,7 +37,7 @@ impl Doubt {
         excused.unwrap_or(&result.sentence)
     }
 
-    /// Its name in results and on pages.
+    /// Its name in results and stored files.
     pub fn name(&self) -> &'static str {
         match self {
             Self::Unknown(_) => "unknown",
@@ -44,5 +45,10 @@ impl Doubt {
             Self::Late => "late",
             Self::Inconclusive => "inconclusive",
         }
+    }
+
+    /// What reports and pages call the doubt with this [name](Self::name).
+    pub fn label(name: &str) -> &str {
+        if name == "excused" { CaseVerdict::Interrupted.name() } else { name }
     }
 }

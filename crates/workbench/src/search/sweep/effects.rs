@@ -1,11 +1,11 @@
-//! The table that ends a sweep: what each strategy really did, or why it had no seeds.
+//! What each strategy of a sweep really did, or why it had no seeds.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 use glomers_check::Value;
 use glomers_check::internal::CompactSort;
-use glomers_protocol::text::{count, escape, grouped};
+use glomers_protocol::text::{count, escape, grouped, list};
 use serde::{Deserialize, Serialize};
 
 use super::SeedResult;
@@ -17,6 +17,9 @@ use crate::text::joined;
 pub struct Roster {
     /// Each strategy, with the reason if it gets no seeds.
     pub(super) strategies: Vec<(String, Option<String>)>,
+    /// The strategies that only the results list.
+    #[serde(default)]
+    pub(super) irrelevant: Vec<String>,
     pub(super) state_file: Option<String>,
     /// The cases of a test program.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -48,6 +51,8 @@ pub struct StrategyEffects {
     invalid: u64,
     faults: BTreeMap<String, u64>,
     reason: Option<String>,
+    #[serde(default)]
+    is_irrelevant: bool,
 }
 
 impl Effects {
@@ -56,23 +61,40 @@ impl Effects {
         let row = |(name, reason): (String, _)| {
             let mut row = StrategyEffects { reason, ..StrategyEffects::default() };
             results.iter().filter(|it| it.strategy == name).for_each(|it| row.add(it));
-            StrategyEffects { name, ..row }
+            StrategyEffects { is_irrelevant: roster.irrelevant.contains(&name), name, ..row }
         };
         let mut rows: Vec<_> = roster.strategies.into_iter().map(row).collect();
         rows.compact_sort_by_key(|row| row.reason.is_some());
         Self { rows, state_file: roster.state_file }
     }
 
-    /// The table without the strategies that don't apply.
-    #[must_use]
-    pub fn only_applicable(mut self) -> Self {
-        self.rows.retain(|row| row.reason.is_none());
-        self
+    /// The strategies that had seeds.
+    pub fn used(&self) -> impl Iterator<Item = &StrategyEffects> {
+        self.rows.iter().filter(|row| row.seeds > 0)
+    }
+
+    /// A sentence on the relevant strategies that had no seeds, grouped by reason.
+    pub fn describe_unused(&self) -> Option<String> {
+        let mut by_reason: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for row in self.rows.iter().filter(|row| row.seeds == 0 && !row.is_irrelevant) {
+            by_reason.entry(row.reason.as_deref()).or_default().push(&row.name);
+        }
+        let groups = by_reason.iter().map(|(reason, names)| {
+            format!("{} ({})", list(names, names.len()), reason.unwrap_or("too few seeds"))
+        });
+        (!by_reason.is_empty()).then(|| format!("Not tried: {}.", joined(groups, "; ")))
+    }
+
+    /// A sentence on the faults of all strategies together.
+    pub fn describe_total(&self) -> Option<String> {
+        let mut total = StrategyEffects::default();
+        self.used().for_each(|row| total.add_faults(&row.faults));
+        self.used().next().map(|_| format!("Faults that took effect: {}.", total.outcome()))
     }
 
     /// The table as a list for the results.
     pub fn to_value(&self) -> Value {
-        let row = |StrategyEffects { name, seeds, missed, invalid, faults, reason }: &_| {
+        let row = |StrategyEffects { name, seeds, missed, invalid, faults, reason, .. }: &_| {
             let faults = faults.iter().map(|(name, times)| (Value::string(name), (*times).into()));
             Value::record([
                 ("name", Value::string(name)),
@@ -95,43 +117,46 @@ impl StrategyEffects {
             && strategy.is_none_or(|strategy| strategy.has_struck(&result.effects));
         (self.seeds, self.missed) = (self.seeds + 1, self.missed + u64::from(!has_struck));
         self.invalid += u64::from(result.failure.is_some());
-        for (name, times) in &result.effects {
+        self.add_faults(&result.effects);
+    }
+
+    fn add_faults(&mut self, faults: &BTreeMap<String, u64>) {
+        for (name, times) in faults {
             let sum = self.faults.entry(name.clone()).or_default();
             *sum = sum.saturating_add(*times);
         }
     }
 
-    /// The faults that took effect, the most frequent first, or why there are no seeds.
+    /// The faults that took effect, the most frequent first.
     pub fn outcome(&self) -> String {
         let mut faults = Vec::from_iter(&self.faults);
         faults.compact_sort_by_key(|(_, times)| u64::MAX - **times);
         let faults = joined(faults.iter().map(|it| format!("{} {}", it.0, grouped(*it.1))), ", ");
-        match (&self.reason, self.missed) {
-            (Some(reason), _) => reason.clone(),
-            _ if self.seeds == 0 => "needs more seeds".to_owned(),
+        match self.missed {
             _ if faults.is_empty() => "none".to_owned(),
-            (_, 0) => faults,
-            (_, missed) => format!("{faults}; missed in {}", count(missed, "seed")),
+            0 => faults,
+            missed => format!("{faults}; missed in {}", count(missed, "seed")),
         }
     }
 }
 
-/// A paragraph. Text from programs is escaped.
+/// Paragraphs. Text from programs is escaped.
 impl fmt::Display for Effects {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.rows.is_empty() {
-            return Ok(());
-        }
         let mut line = |name: &str, seeds: &str, outcome: &str| {
             writeln!(formatter, "  {:12}{seeds:>6}  {}", escape(name), escape(outcome))
         };
-        line("strategy", "seeds", "faults that took effect, or why it had no seeds")?;
-        for row in &self.rows {
-            line(&row.name, &grouped(row.seeds), &row.outcome())?;
+        if self.used().next().is_some() {
+            line("strategy", "seeds", "faults that took effect")?;
+            self.used().try_for_each(|row| line(&row.name, &grouped(row.seeds), &row.outcome()))?;
+            writeln!(formatter)?;
+        }
+        if let Some(unused) = self.describe_unused() {
+            writeln!(formatter, "{}\n", escape(&unused))?;
         }
         if let Some(file) = &self.state_file {
-            writeln!(formatter, "\nThe nodes keep files, such as `{}`.", escape(file))?;
+            writeln!(formatter, "The nodes keep files, such as `{}`.\n", escape(file))?;
         }
-        writeln!(formatter)
+        Ok(())
     }
 }

@@ -89,8 +89,7 @@ impl Cell {
     pub fn label(&self) -> &str {
         match self.state.as_str() {
             "valid" => "survived",
-            "excused" => "interrupted",
-            state => state,
+            state => Doubt::label(state),
         }
     }
 

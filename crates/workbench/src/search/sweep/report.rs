@@ -178,22 +178,19 @@ impl Report {
         let (unsuccessful, commands) = describe_commands(&self.results).unzip();
         text.extend(unsuccessful);
         if validity == Validity::Valid {
-            let title = "These failures are interruptions or accepted, so they don't count";
+            let title = "These failures of interrupted or accepted cases don't count";
             text += &most_frequent(title, &self.allowed_messages());
         }
         if !is_invalid {
             text += &most_frequent(
-                "These exits were excused, and the nodes restarted",
+                "These exits don't count, because a fault interrupted the nodes",
                 &self.excused_exits(),
             );
         }
         let planned = self.plan_coverage();
-        text.extend(planned.iter().map(|coverage| {
-            let fallbacks = coverage.fallbacks().map(|fallback| format!("It took {fallback}.\n"));
-            match is_invalid {
-                true => coverage.total() + ".\n" + &String::from_iter(fallbacks),
-                false => format!("{coverage}\n"),
-            }
+        text.extend(planned.iter().map(|coverage| match is_invalid {
+            true => joined(coverage.fallbacks().map(|it| format!("The sweep took {it}.\n")), ""),
+            false => format!("{coverage}\n"),
         }));
         text.extend(self.episodes().map(|coverage| format!("{coverage}\n")));
         let restriction = self.results.iter().find_map(|run| run.stall_restriction.as_ref());
@@ -355,6 +352,21 @@ impl Report {
             seed = group.seeds[0]
         );
     }
+}
+
+/// A sentence on how much of its plan a sweep has tried, if it has a plan.
+pub fn describe_tried(report: &Report) -> Option<String> {
+    report.plan_coverage().map(|coverage| coverage.total() + ".").or_else(|| {
+        let (tried, planned) = report.episodes()?.counts();
+        let planned = count(planned as u64, "planned fault");
+        Some(format!("Tried {} of {planned}.", grouped(tried as u64)))
+    })
+}
+
+/// Whether the rows of cases and servers say all that is wrong with a group's seeds.
+pub fn is_in_rows(report: &Report, group: &Group) -> bool {
+    let result = |seed| report.results.binary_search_by_key(seed, |it| it.seed);
+    group.seeds.iter().flat_map(result).all(|index| report.results[index].is_in_rows())
 }
 
 /// The seeds that a sweep has abandoned with suspects. Each keeps it from being valid.

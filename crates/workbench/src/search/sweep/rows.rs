@@ -12,7 +12,7 @@ use glomers_check::internal::CompactSort;
 use serde::{Deserialize, Serialize};
 
 use self::grouping::{Identity, Occurrence};
-pub(super) use self::text::{describe, overview};
+pub(super) use self::text::describe;
 use super::SeedResult;
 use crate::plan::cases::{CaseResult, CaseVerdict, Cause, Effect, Reason, Template};
 use crate::plan::cluster_file::accepted::{Accepted, Tracing};

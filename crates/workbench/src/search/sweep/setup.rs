@@ -23,7 +23,15 @@ const GRACE: Duration = Duration::from_secs(10);
 const COMMAND_INTERVAL: Duration = Duration::from_millis(400);
 
 /// Why a strategy gets no seeds, as the report says it.
-pub(super) type Reason = String;
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Reason {
+    /// It is for another kind of system, or was not selected. Only the results list it.
+    #[error("{0}")]
+    Irrelevant(&'static str),
+    /// An option, the platform or the probe's result stands in its way.
+    #[error("{0}")]
+    Obstacle(String),
+}
 
 /// The options of a sweep, and its system.
 #[derive(Debug)]
@@ -127,7 +135,7 @@ impl Setup {
         if survey.is_none() && self.base.has_test() {
             unless_ruled_out(self.limits.faults_ruled_out_by.as_deref())?;
         }
-        survey.ok_or_else(|| "needs a cluster file with a [test]".to_owned())
+        survey.ok_or(Reason::Irrelevant("needs a cluster file with a [test]"))
     }
 
     /// Whether a planned kill of this host may lose its unsynced data.
@@ -187,9 +195,13 @@ impl Setup {
 }
 
 pub(super) fn require(holds: bool, otherwise: &str) -> Result<(), Reason> {
-    if holds { Ok(()) } else { Err(otherwise.to_owned()) }
+    if holds { Ok(()) } else { Err(Reason::Obstacle(otherwise.to_owned())) }
+}
+
+pub(super) fn relevant_if(holds: bool, otherwise: &'static str) -> Result<(), Reason> {
+    if holds { Ok(()) } else { Err(Reason::Irrelevant(otherwise)) }
 }
 
 pub(super) fn unless_ruled_out(option: Option<&str>) -> Result<(), Reason> {
-    option.map_or(Ok(()), |option| Err(format!("ruled out by {option}")))
+    option.map_or(Ok(()), |option| Err(Reason::Obstacle(format!("ruled out by {option}"))))
 }

@@ -39,9 +39,8 @@ pub(super) fn run(
     let mut summary = Summary::of_orders(plan, &orders);
     format.print_prose(&summary.details)?;
     if executor.check().is_ok() {
-        for ((.., replay), failure) in orders.failures.iter().zip(&mut summary.failures) {
-            failure
-                .store("the first failed order", format, || settings.record(replay.checked()))?;
+        for (index, (.., replay)) in orders.failures.iter().enumerate() {
+            summary.store_order(index, format, || settings.record(replay.checked()))?;
         }
     } else if !orders.are_all {
         output::note("The sweep was interrupted; the remaining orders were not tried.");

@@ -7,7 +7,7 @@ use glomers_workbench::search::sweep::Results;
 
 use super::run::{Swept, Test};
 use super::summary::Summary;
-use super::{SweepArguments, budget, replay_commands};
+use super::{SweepArguments, budget};
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
@@ -42,13 +42,11 @@ impl SweepArguments {
         if test.is_nondeterministic {
             summary.details.insert_str(0, NONDETERMINISTIC);
         }
-        summary.details.extend(self.seed.is_none().then_some(notes));
+        summary.notes.extend(self.seed.is_none().then_some(notes));
         summary.add_suspects(&report, Some(&settings.argv));
-        if self.out.is_none() {
-            let grids = campaign.grids();
-            summary.store = (!grids.is_empty()).then(|| settings.store.clone());
-            summary.add_page(&report, grids, Some(&settings.argv));
-        }
+        let grids = campaign.grids();
+        summary.store = (self.out.is_none() && !grids.is_empty()).then(|| settings.store.clone());
+        summary.add_seeds(&report, grids, Some(&settings.argv));
         summary.print_details(self.format)?;
         if self.out.is_none() {
             store_error.map_or(Ok(()), Err)?;
@@ -62,10 +60,6 @@ impl SweepArguments {
             Some(_) if self.shard.is_some() => summary.withhold_rows(&settings.store),
             Some(file) => summary.offer_rows(file.path.clone(), seeds, &settings.store),
             None => {}
-        }
-        // These sweeps have not stored all their failures.
-        if self.out.is_some() || executor.check().is_err() {
-            self.format.print_prose(&replay_commands(&report, &settings.argv))?;
         }
         if let Some(expiry) = expiry.filter(|_| !rest.is_empty()) {
             let reason = budget::shortfall(shortfall).filter(|_| report.groups().is_empty());

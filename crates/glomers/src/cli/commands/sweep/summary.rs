@@ -7,13 +7,14 @@ use std::path::{Path, PathBuf};
 
 use glomers_check::{Validity, Value};
 use glomers_workbench::internal::{
-    CaseRow, CaseTable, CaseTally, Doubt, Effects, Grid, Roster, doubts, unjudged,
-    with_partial_results,
+    CaseRow, CaseTable, CaseTally, Doubt, Effects, Grid, Roster, describe_tried, doubts,
+    is_in_rows, unjudged, with_partial_results,
 };
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::exhaustive::Orders;
-use glomers_workbench::search::sweep::{Report, Verdict};
+use glomers_workbench::search::sweep::{self, Report, Verdict};
 
+use super::ending::Ending;
 use super::examples::{Example, Examples};
 use super::suspects::Suspects;
 use crate::cli::args::store::DEFAULT_STORE;
@@ -21,14 +22,13 @@ use crate::cli::error::CliError;
 use crate::cli::terminal::bar::Bar;
 use crate::cli::terminal::output;
 use crate::cli::terminal::results::github;
-use crate::cli::terminal::verdict::{Format, screen};
+use crate::cli::terminal::verdict::Format;
 use crate::execution;
 use crate::platform::signals;
 use crate::report::junit::{self, Case};
 use crate::report::relations;
 use crate::store::related::{FailedSeed, Group, Sweep};
 use crate::store::rows::LatestRows;
-use crate::store::run_directory::files;
 use crate::store::summary::State;
 use crate::text::shell;
 
@@ -41,30 +41,33 @@ pub(crate) struct Summary<'a> {
     /// What was searched, such as `seeds 0..100`.
     scope: String,
     pub(crate) validity: Validity,
-    /// The human-readable report, without its last line.
-    pub(crate) details: String,
+    /// The paragraphs above the table of strategies, and those below it.
+    pub(super) details: String,
+    pub(crate) notes: String,
+    /// How much of its plan it has tried, as a sentence.
+    coverage: Option<String>,
     /// The last line, with the verdict.
     verdict: String,
     /// How many seeds or orders were tried, with their key in the results.
     tried: (&'static str, Value),
     /// Further results, for a test program.
     of_test: Vec<(&'static str, Value)>,
-    pub(super) failures: Vec<GroupSummary>,
-    /// The seeds that are unknown or excused.
+    failures: Vec<GroupSummary>,
+    /// The seeds that are unknown, interrupted, late or inconclusive.
     doubts: Vec<GroupSummary>,
     grids: Vec<Grid>,
     effects: Effects,
     cases: CaseTable,
-    /// A paragraph on how to accept its rows.
-    advice: String,
-    /// The runs that were stored for doubts and rows.
-    other_runs: Vec<PathBuf>,
+    /// How to accept its rows.
+    accept: Option<String>,
+    /// The runs that it has stored.
+    stored: Vec<execution::Report>,
     /// The store, if it gets the page even without a failed run.
     pub(crate) store: Option<PathBuf>,
 }
 
 /// One distinct failure or doubt.
-pub(super) struct GroupSummary {
+struct GroupSummary {
     /// Its map in the results.
     value: Value,
     /// Its part of the page.
@@ -89,12 +92,18 @@ impl<'a> Summary<'a> {
             ("inconclusive", report.tally().inconclusive as usize),
             ("reused", reused),
         ];
-        let failures = report
-            .groups()
-            .iter()
-            .map(|group| GroupSummary::new(group.failure.signs(), &group.sentence, &group.seeds));
+        let mut finished = report.tally();
+        (finished.unknown, finished.skipped) = (0, 0);
+        let failures =
+            report.groups().iter().map(|it| GroupSummary::of_seeds(it.failure.signs(), it, report));
         let doubts = doubts(report).into_iter().map(|(doubt, group)| {
-            GroupSummary::new(&[doubt.name().to_owned()], &group.sentence, &group.seeds)
+            let mut summary = GroupSummary::of_seeds(&[doubt.name().to_owned()], &group, report);
+            summary.group.blocks_verdict = match doubt {
+                Doubt::Unknown(_) => true,
+                Doubt::Inconclusive => finished.validity() == Validity::Unknown,
+                Doubt::Excused(_) | Doubt::Late => false,
+            };
+            summary
         });
         let coverage = report.plan_coverage().map(|coverage| ("coverage", coverage.to_value()));
         let coverage = coverage.or_else(|| Some(("recoveries", report.episodes()?.to_value())));
@@ -121,12 +130,13 @@ impl<'a> Summary<'a> {
             details.push('\n');
         }
         let cases = CaseTable::new(&roster, &with_partial_results(report));
-        details.extend(cases.describe_totals());
         Self {
             workload,
+            notes: cases.describe_totals().unwrap_or_default(),
+            coverage: describe_tried(report),
             cases,
-            advice: String::new(),
-            other_runs: Vec::new(),
+            accept: None,
+            stored: Vec::new(),
             scope: format!("seeds {seeds:?}"),
             validity: report.tally().validity(),
             details,
@@ -158,16 +168,18 @@ impl<'a> Summary<'a> {
             doubts: Vec::new(),
             effects: Effects::default(),
             cases: CaseTable::default(),
-            advice: String::new(),
-            other_runs: Vec::new(),
+            notes: String::new(),
+            coverage: None,
+            accept: None,
+            stored: Vec::new(),
             grids: Vec::new(),
             store: None,
         }
     }
 
-    /// Adds what only the page shows: each notable seed, and the result of each planned run. `argv`
-    /// is the sweep's command line, if this version can replay its seeds.
-    pub(crate) fn add_page(&mut self, report: &Report, grids: Vec<Grid>, argv: Option<&[String]>) {
+    /// Adds each notable seed, and the result of each planned fault. `argv` is the sweep's command
+    /// line, if this version can replay its seeds.
+    pub(crate) fn add_seeds(&mut self, report: &Report, grids: Vec<Grid>, argv: Option<&[String]>) {
         let details = |&seed: &u64| {
             let result = report.results().iter().find(|result| result.seed == seed)?;
             let command = argv.map(|argv| shell::command_line(&shell::with_seeds(argv, seed)));
@@ -187,10 +199,10 @@ impl<'a> Summary<'a> {
         self.grids.iter_mut().for_each(|grid| grid.fill(&results));
     }
 
-    /// Adds the suspects that have no verdict. `argv` is as for [`add_page`](Self::add_page).
+    /// Adds the suspects that have no verdict. `argv` is as for [`add_seeds`](Self::add_seeds).
     pub(crate) fn add_suspects(&mut self, report: &Report, argv: Option<&[String]>) {
         let all = Vec::from_iter(unjudged(report).map(|seed| Suspects::new(seed, argv)));
-        self.details.extend(all.iter().map(Suspects::describe));
+        self.notes.extend(all.iter().map(Suspects::describe));
         let value = Value::Vector(all.iter().map(Suspects::to_value).collect());
         self.of_test.extend((!all.is_empty()).then_some(("unjudged", value)));
     }
@@ -227,28 +239,48 @@ impl<'a> Summary<'a> {
         let mut lines = BTreeMap::new();
         for (seed, run) in runs {
             let Some(report) = store(run)? else { continue };
-            let mut kind = "valid";
+            let mut kind = "valid".to_owned();
             if let Some(doubt) = self.doubts.iter_mut().find(|it| it.group.seeds[0] == seed) {
                 doubt.link(&report);
-                kind = &doubt.group.kinds[0];
+                kind = doubt.group.label();
             }
             let row = link_rows(&mut self.cases.rows, seed, &report.directory);
             if row.is_some() || self.cases.rows.is_empty() {
-                let kind = row.map_or(kind.to_owned(), |number| format!("row {number}"));
-                let directory = shell::path(&report.directory);
-                lines.insert((row, seed), format!("Stored seed {seed} ({kind}): {directory}\n"));
+                let kind = row.map_or(kind, |number| format!("row {number}"));
+                lines.insert(
+                    (row, seed),
+                    describe_stored(&format!("seed {seed} ({kind})"), &report),
+                );
             }
-            self.other_runs.push(report.directory);
+            self.stored.push(report);
         }
         // Beside a failure, only the page lists them.
-        if !lines.is_empty() && self.failures.is_empty() {
-            format.print_prose(&(String::from_iter(lines.into_values()) + "\n"))?;
-        }
+        let mut text = String::from_iter(lines.into_values().filter(|_| self.failures.is_empty()));
         for (failure, run) in self.failures.iter_mut().zip(failed) {
             let Some(report) = run.map_or(Ok(None), store)? else { continue };
-            failure.offer(&format!("seed {}", failure.group.seeds[0]), format, &report)?;
-            link_rows(&mut self.cases.rows, failure.group.seeds[0], &report.directory);
+            let seed = failure.group.seeds[0];
+            failure.link(&report);
+            link_rows(&mut self.cases.rows, seed, &report.directory);
+            text += &describe_stored(&format!("seed {seed}"), &report);
+            self.stored.push(report);
         }
+        if !text.is_empty() {
+            format.print_prose(&(text + "\n"))?;
+        }
+        Ok(())
+    }
+
+    /// Stores the first order of the failure with this index, by calling `store`.
+    pub(super) fn store_order(
+        &mut self,
+        index: usize,
+        format: Format,
+        store: impl FnOnce() -> Result<execution::Report, CliError>,
+    ) -> Result<(), CliError> {
+        let Some(report) = store_unless_interrupted(store)? else { return Ok(()) };
+        self.failures[index].link(&report);
+        format.print_prose(&(describe_stored("the first failed order", &report) + "\n"))?;
+        self.stored.push(report);
         Ok(())
     }
 
@@ -264,7 +296,12 @@ impl<'a> Summary<'a> {
             .details
             .lines()
             .map(|line| wrapped(line).unwrap_or_else(|| line.to_owned()) + "\n");
-        Ok(format.print_prose(&lines.collect::<String>())?)
+        Ok(format.print_prose(&format!(
+            "{}{}{}",
+            String::from_iter(lines),
+            self.effects,
+            self.notes
+        ))?)
     }
 
     /// Saves the rows of these seeds for `glomers accept`.
@@ -274,8 +311,7 @@ impl<'a> Summary<'a> {
         }
         let option =
             (store != Path::new(DEFAULT_STORE)).then(|| format!(" --store {}", shell::path(store)));
-        let command = shell::own(&format!("accept NAME{}", option.unwrap_or_default()));
-        self.advice = format!("Accept the rows that are harmless:\n  {command}\n\n");
+        self.accept = Some(shell::own(&format!("accept NAME{}", option.unwrap_or_default())));
     }
 
     /// Keeps `glomers accept` from taking the rows of another report. Shards may share a store,
@@ -284,7 +320,7 @@ impl<'a> Summary<'a> {
         if let Err(error) = LatestRows::forget(store) {
             output::note(&format!("warning: can't remove an earlier sweep's rows: {error}"));
         }
-        "To accept rows, merge the shards first.\n\n".clone_into(&mut self.advice);
+        self.accept = Some("merge the shards, and then accept the row".to_owned());
     }
 
     /// JUnit XML with the whole search as one test, and one more for each case that met a fault.
@@ -320,57 +356,55 @@ impl<'a> Summary<'a> {
         (rows.next().map(CaseRow::headline).unwrap_or_default(), output)
     }
 
-    /// The strategies, and then the rows. Failed cases matter more than what does not apply.
-    fn tables(&self) -> String {
-        let effects = match self.cases.rows.iter().all(CaseRow::is_of_server) {
-            true => self.effects.clone(),
-            false => self.effects.clone().only_applicable(),
-        };
-        format!("{effects}{}", self.cases.overview())
-    }
-
-    /// Writes the page, if there is a place for it, and returns a line with its path.
-    pub(crate) fn write_page(&self) -> Option<String> {
+    /// What the page and the last screen show.
+    fn outcome(&self) -> Sweep {
         let [groups, doubts] = [&self.failures, &self.doubts]
             .map(|groups| groups.iter().map(|it| it.group.clone()).collect());
-        let sweep = Sweep {
+        Sweep {
             title: self.scope.clone(),
             state: Some(State::Finished(self.validity).name().to_owned()),
             verdict: self.verdict.clone(),
+            tried: self.coverage.clone(),
             groups,
             doubts,
             grids: self.grids.clone(),
             effects: self.effects.clone(),
             cases: self.cases.clone(),
-        };
-        let failed = self.failures.iter().filter_map(|it| it.directory.clone());
-        let stored: Vec<_> = failed.chain(self.other_runs.clone()).collect();
-        let has_failed_run = self.failures.iter().any(|it| it.directory.is_some());
-        let store = self.store.as_deref().filter(|_| !has_failed_run);
-        let page = relations::link_sweep(sweep, &stored, store).unwrap_or_else(|error| {
+        }
+    }
+
+    /// Writes the page, if there is a directory for it, and returns its path for the user's shell.
+    pub(crate) fn write_page(&self) -> Option<String> {
+        let first_failure = self.failures.iter().find_map(|it| it.directory.as_ref());
+        let mut stored = Vec::from_iter(self.stored.iter().map(|run| run.directory.clone()));
+        stored.sort_by_key(|directory| Some(directory) != first_failure);
+        let store = self.store.as_deref().filter(|_| first_failure.is_none());
+        let page = relations::link_sweep(self.outcome(), &stored, store).unwrap_or_else(|error| {
             output::note(&format!("warning: can't write the sweep's page: {error}"));
             None
         });
-        Some(format!("Report: {}", shell::path(&page?)))
+        Some(shell::path(&page?))
     }
 
     /// Writes the page, and publishes the verdict.
     pub(super) fn publish(&self, format: Format) -> Result<(), CliError> {
-        if let Some(line) = self.write_page() {
-            format.print_prose(&format!("{line}\n\n"))?;
-        }
-        self.publish_verdict(format)
+        self.publish_verdict(self.write_page(), format)
     }
 
-    /// Prints the verdict and the document of a machine-readable format, and informs GitHub.
-    pub(crate) fn publish_verdict(&self, format: Format) -> Result<(), CliError> {
+    /// Prints the last screen and the document of a machine-readable format, and informs GitHub.
+    pub(crate) fn publish_verdict(
+        &self,
+        page: Option<String>,
+        format: Format,
+    ) -> Result<(), CliError> {
         let name = format!("{}, {}", self.workload, self.scope);
-        let tables = self.tables();
-        let details = format!("{}{tables}", self.details);
+        let outcome = self.outcome();
+        let ending = Ending::new(&outcome, &self.stored, format.columns());
+        let details =
+            format!("{}{}{}{}", ending.for_sharing(), self.details, self.effects, self.notes);
         let text = format!("{details}{}\n", self.verdict);
         github::publish_search(&name, self.validity, &self.verdict, &details);
-        let advice = if self.cases.rows.is_empty() { "" } else { &self.advice };
-        format.print_prose(&format!("{tables}{advice}{}\n", self.verdict))?;
+        format.print_prose(&ending.for_terminal(page, self.accept.as_deref()))?;
         if format == Format::Junit {
             output::print(&self.to_junit(&name, &text)?)?;
         }
@@ -402,8 +436,16 @@ impl GroupSummary {
             seeds: seeds.iter().copied().take(MAX_SEEDS).collect(),
             run: None,
             details: Vec::new(),
+            is_in_rows: false,
+            blocks_verdict: false,
         };
         Self { value, group, directory: None }
+    }
+
+    fn of_seeds(kinds: &[String], group: &sweep::Group, report: &Report) -> Self {
+        let mut summary = Self::new(kinds, &group.sentence, &group.seeds);
+        summary.group.is_in_rows = is_in_rows(report, group);
+        summary
     }
 
     fn link(&mut self, execution::Report { directory, .. }: &execution::Report) {
@@ -411,32 +453,10 @@ impl GroupSummary {
         self.directory = Some(directory.clone());
         self.value.insert("directory", Value::string(directory.to_string_lossy()));
     }
+}
 
-    /// Stores the failed run by calling `store`, and prints how to shrink it.
-    pub(super) fn store(
-        &mut self,
-        name: &str,
-        format: Format,
-        store: impl FnOnce() -> Result<execution::Report, CliError>,
-    ) -> Result<(), CliError> {
-        store_unless_interrupted(store)?.map_or(Ok(()), |report| self.offer(name, format, &report))
-    }
-
-    fn offer(
-        &mut self,
-        name: &str,
-        format: Format,
-        report: &execution::Report,
-    ) -> Result<(), CliError> {
-        self.link(report);
-        if report.directory.join(files::WITHOUT_FAULTS).exists() {
-            let steps = screen::key_steps(report, format.columns());
-            format.print_prose(&format!("What happened in {name}:\n{steps}\n"))?;
-        }
-        let directory = shell::path(&report.directory);
-        let shrink = shell::own(&format!("shrink {directory}"));
-        Ok(format.print_prose(&format!("Stored {name}. To shrink it:\n  {shrink}\n\n"))?)
-    }
+fn describe_stored(name: &str, run: &execution::Report) -> String {
+    format!("Stored {name}: {}\n", shell::path(&run.directory))
 }
 
 /// Gives a stored run to the rows whose example it is, and returns the number of the first.

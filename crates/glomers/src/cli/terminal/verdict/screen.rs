@@ -43,6 +43,7 @@ pub(super) fn explanation(
     let mut screen = Screen { rows: ROWS.saturating_sub(wrap::height(footer)).max(3), columns };
     let headline =
         screen.section(|screen| screen.clipped(&conclusion.sentence, head, "", HEADLINE_ROWS));
+    let timeouts = screen.whole(timeouts(report), "", 1);
     // The findings after the headline begin with the part of it that the sentence omits.
     let is_details = |finding: &&Finding| finding.remark == Some(RemarkKind::Details);
     let details = conclusion.findings.iter().find(is_details).map(|finding| &finding.sentence);
@@ -92,17 +93,29 @@ pub(super) fn explanation(
         excerpt = screen.keeping(note_rows, quote);
     }
     let notes = screen.section(|screen| screen.notes(&notes));
-    sections([headline + &excerpt, cause, steps, hint, notes])
+    sections([headline + &excerpt + &timeouts, cause, steps, hint, notes])
 }
 
-/// The key steps of a run alone.
-pub(crate) fn key_steps(report: &Report, columns: Option<usize>) -> String {
-    Screen { rows: MAX_STEPS_OF_TEST, columns }.steps(report)
+/// The cause of a run's failure, its key steps and its hint, in at most `rows` rows.
+pub(crate) fn story(report: &Report, rows: usize, columns: Option<usize>) -> String {
+    let trail = report.conclusion.trail.as_ref();
+    let mut screen = Screen { rows, columns };
+    let cause = screen.keeping(essential_count(trail).min(rows / 2), |it| it.cause(trail));
+    cause + &screen.steps(report) + &screen.whole(full::hint(report), "hint: ", HINT_ROWS)
 }
 
 /// Whether the run executed a test program. Its steps are all that explains its failure.
 fn has_test(report: &Report) -> bool {
     report.conclusion.facts.policy == Policy::Test
+}
+
+/// The count of unanswered requests. Unlike a warning, it never gives way to other parts.
+fn timeouts(report: &Report) -> Option<String> {
+    let counts = &report.conclusion.counts;
+    (counts.timed_out > 0 && !has_test(report)).then(|| {
+        let all = text::count(counts.invoked, "operation");
+        format!("{} of {all} got no usable reply in time.", text::grouped(counts.timed_out))
+    })
 }
 
 fn essential_count(trail: Option<&Trail>) -> usize {

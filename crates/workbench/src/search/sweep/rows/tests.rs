@@ -113,7 +113,7 @@ fn a_long_message_shows_its_difference() {
         let rows = of(&seeds([vec![failure("pay", &message)]]));
         let text = describe(&rows);
         assert!(text.contains("charges: 2") && text.len() < message.len(), "{text}");
-        assert!(overview(&rows).lines().all(|line| line.chars().count() <= 80));
+        assert!(rows[0].title_within(56).chars().count() <= 56);
     }
 }
 

@@ -9,7 +9,6 @@ use super::CaseRow;
 use crate::plan::cases::{CaseVerdict, Cause, Effect, Write};
 use crate::text::{bounded, joined};
 
-const COLUMNS: usize = 80;
 /// The page and the results have whole messages.
 const MAX_LINES: usize = 12;
 const MAX_LINE_BYTES: usize = 400;
@@ -28,20 +27,6 @@ pub(in crate::search::sweep) fn describe(rows: &[CaseRow]) -> String {
     text
 }
 
-/// A table with one line for each row. Text from programs is escaped.
-pub(in crate::search::sweep) fn overview(rows: &[CaseRow]) -> String {
-    if rows.is_empty() {
-        return String::new();
-    }
-    let mut text = "  row  name    result  cause\n".to_owned();
-    for (number, row) in (1..).zip(rows) {
-        let start = format!("{number:5}  {}  {:6}  ", row.name, row.verdict.name());
-        let title = row.title_within(COLUMNS - start.len());
-        let _ = writeln!(text, "{start}{title}");
-    }
-    text + "\n"
-}
-
 impl CaseRow {
     /// Its effect, or else its message, in one line of any length.
     pub fn headline(&self) -> String {
@@ -53,7 +38,8 @@ impl CaseRow {
         self.title_within(CONTEXT_CHARS)
     }
 
-    fn title_within(&self, limit_chars: usize) -> String {
+    /// Its [title](Self::title) in at most this many characters.
+    pub fn title_within(&self, limit_chars: usize) -> String {
         let (None, Some(template)) = (self.effect(), &self.template) else {
             return without_middle(&escape(&self.headline()), limit_chars);
         };

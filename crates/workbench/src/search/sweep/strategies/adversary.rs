@@ -8,7 +8,7 @@ use super::Strategy;
 use crate::run::nemeses::adversary::{FAULTS, TACTICS};
 use crate::run::nemeses::{self, ADVERSARY, KILL};
 use crate::search::sweep::promise::is_consensus;
-use crate::search::sweep::setup::{Reason, Setup, require};
+use crate::search::sweep::setup::{Reason, Setup, relevant_if, require};
 use crate::search::sweep::turn::{Draft, Turn};
 
 pub(super) const STRATEGY: Strategy = Strategy {
@@ -34,8 +34,8 @@ fn applies(setup: &Setup) -> Result<(), Reason> {
     if setup.base.has_fault(ADVERSARY) {
         return setup.varies_faults();
     }
-    require(!setup.base.has_test(), "needs a workload instead of a [test]")?;
-    require(setup.base.nodes.len() > 1, "needs several nodes")?;
+    relevant_if(!setup.base.has_test(), "needs a workload instead of a [test]")?;
+    relevant_if(setup.base.nodes.len() > 1, "needs several nodes")?;
     setup.allows_any(&AIMABLE)?;
     let reason = match setup.limits.adds_faults() {
         true => "needs --nemesis partition for this workload",

@@ -6,7 +6,7 @@ use crate::plan::service::Survey;
 use crate::run::nemeses::{AIMED_AT_COMMANDS, KILL, OPERATOR};
 use crate::search::sweep::limits;
 use crate::search::sweep::promise::is_consensus;
-use crate::search::sweep::setup::{Reason, Setup, require, unless_ruled_out};
+use crate::search::sweep::setup::{Reason, Setup, relevant_if, unless_ruled_out};
 use crate::search::sweep::turn::{Draft, Turn, describe_faults};
 use crate::search::trial::{Action, Outage, Trial};
 
@@ -30,7 +30,7 @@ fn applies(setup: &Setup) -> Result<(), Reason> {
     if setup.base.has_fault(OPERATOR) {
         return setup.varies_faults();
     }
-    require(setup.base.has_operator_commands(), "needs a cluster file with `operator.NAME`")?;
+    relevant_if(setup.base.has_operator_commands(), "needs a cluster file with `operator.NAME`")?;
     unless_ruled_out(setup.limits.commands_ruled_out_by.as_deref())
 }
 

@@ -2,7 +2,7 @@
 
 use super::{OVERLAP, Strategy};
 use crate::plan::service::Survey;
-use crate::search::sweep::setup::Setup;
+use crate::search::sweep::setup::{Reason, Setup};
 use crate::search::trial::{Action, Pass, Trial};
 
 pub(super) const STRATEGY: Strategy = Strategy {
@@ -14,7 +14,7 @@ pub(super) const STRATEGY: Strategy = Strategy {
     effects: &[OVERLAP],
     applies: |setup| {
         let Survey { no_overlap, has_clash, .. } = setup.survey()?;
-        no_overlap.clone().filter(|_| !has_clash).map_or(Ok(()), Err)
+        no_overlap.clone().filter(|_| !has_clash).map(Reason::Obstacle).map_or(Ok(()), Err)
     },
     trials: Some(trials),
     plan: |turn| turn.next_trial(),

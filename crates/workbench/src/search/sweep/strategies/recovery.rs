@@ -3,7 +3,7 @@
 use super::{Strategy, selection};
 use crate::search::sweep::limits::RECOVERY;
 use crate::search::sweep::promise;
-use crate::search::sweep::setup::{Reason, Setup, require, unless_ruled_out};
+use crate::search::sweep::setup::{Reason, Setup, relevant_if, require, unless_ruled_out};
 use crate::search::sweep::turn::{Draft, Turn};
 
 pub(super) const STRATEGY: Strategy = Strategy {
@@ -19,11 +19,14 @@ pub(super) const STRATEGY: Strategy = Strategy {
 };
 
 fn applies(setup: &Setup) -> Result<(), Reason> {
-    require(!setup.base.has_test(), "needs a workload instead of a [test]")?;
+    relevant_if(!setup.base.has_test(), "needs a workload instead of a [test]")?;
     if setup.table.selection(RECOVERY).is_some() {
         return Ok(());
     }
-    require(!promise::replicas(&setup.base).is_empty(), "needs consensus or replicated servers")?;
+    relevant_if(
+        !promise::replicas(&setup.base).is_empty(),
+        "needs consensus or replicated servers",
+    )?;
     unless_ruled_out(setup.limits.episodes_ruled_out_by())?;
     require(glomers_world::HAS_SUPERVISOR, "needs the `glomers` program on Linux")?;
     unless_ruled_out(Some("the key `faults`"))
