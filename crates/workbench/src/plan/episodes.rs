@@ -29,6 +29,9 @@ pub(crate) struct Episode {
     pub(crate) phase: Phase,
     /// `None` for the end of the phase.
     pub(crate) point: Option<Point>,
+    /// Whether the point is a change of a file that ordinary requests cause too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_routine_change: bool,
     /// `None` if the episode only observes.
     pub(crate) strike: Option<Strike>,
     /// Whether a thread stalls before the strike, while the others go on.
@@ -232,6 +235,7 @@ impl Episode {
             is_alone: false,
             phase,
             point: None,
+            is_routine_change: false,
             strike: None,
             has_stall: false,
             has_bare_majority: false,

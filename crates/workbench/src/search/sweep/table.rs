@@ -55,8 +55,22 @@ fn strategy_of(episode: &Episode) -> &'static str {
 }
 
 /// Each role has a table of its own.
-fn cell_of(episode: &Episode) -> (&str, &Phase, EventKind, Option<Strike>) {
-    (&episode.role, &episode.phase, episode.event(), episode.strike)
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Cell<'a> {
+    role: &'a str,
+    phase: &'a Phase,
+    /// A long catch-up takes other paths than a short one, such as a snapshot.
+    is_long_rejoin: bool,
+    event: EventKind,
+    /// A phase's own files, such as a snapshot, are written by other code than the log.
+    is_routine_change: bool,
+    strike: Option<Strike>,
+}
+
+fn cell_of(episode: &Episode) -> Cell<'_> {
+    let &Episode { ref role, ref phase, is_routine_change, strike, backlog, .. } = episode;
+    let is_long_rejoin = *phase == Phase::Rejoin && backlog > 0;
+    Cell { role, phase, is_long_rejoin, event: episode.event(), is_routine_change, strike }
 }
 
 /// The episodes of a sweep, by strategy.

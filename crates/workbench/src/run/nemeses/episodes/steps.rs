@@ -132,6 +132,8 @@ impl Participants {
             (Phase::Failover, _) => hosts.len(),
             (phase, _) if phase.is_recovery() => 1,
             (_, Some(Strike::KillWithLeader)) => 1,
+            // The next entries queue up behind the stalled call of a follower.
+            (Phase::Routine, Some(Strike::Fail)) if episode.has_stall => 1,
             (_, strike) => usize::from(strike.is_some() && !prefers_leader),
         };
         hosts.insert(position.min(hosts.len()), leader);
@@ -161,7 +163,8 @@ impl Participants {
         let backlog = Await(Backlog(episode.backlog));
         let absent = if episode.has_bare_majority { spares.clone() } else { Vec::new() };
         let holds_old = episode.strike == Some(Strike::OldMessages);
-        let needs_silence = episode.strike.is_none() || episode.event() == EventKind::Change;
+        // Any other point is unambiguous, and more can go wrong while requests are in progress.
+        let needs_silence = episode.strike.is_none() || episode.is_routine_change;
         let silence = [Silence, Sleep(WORK_AFTER_REPLY)].into_iter().filter(|_| needs_silence);
         let run = |name: &String, host: &NodeId| {
             [Run(name.clone(), host.clone()), Await(Task), Sleep(WORK_AFTER_REPLY)]
@@ -338,6 +341,20 @@ mod tests {
                     }
                 }
             }
+        }
+    }
+
+    #[test]
+    fn clients_pause_in_a_command_only_if_their_requests_could_cause_the_point() {
+        for is_routine_change in [false, true] {
+            let episode = Episode {
+                point: Some(Point::Call("write(db)".into(), 0)),
+                strike: Some(Strike::Kill),
+                is_routine_change,
+                ..Episode::observing("", Phase::Command("compact".into()))
+            };
+            let steps = Participants { hosts: numbered_nodes(3) }.steps_to_strike(&episode);
+            assert_eq!(steps.contains(&Step::Silence), is_routine_change);
         }
     }
 

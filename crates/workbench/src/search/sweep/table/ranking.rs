@@ -43,7 +43,7 @@ impl Class {
         match (self, strike) {
             (Self::Data, Strike::KillWithLeader) => (12, Some(0)),
             (Self::Data, Strike::Kill) => (10, Some(6)),
-            (Self::Data, Strike::Fail) => (3, None),
+            (Self::Data, Strike::Fail) => (3, Some(1)),
             (Self::Procedure, Strike::Kill) => (2, Some(10)),
             (Self::Procedure, Strike::KillWithLeader) => (12, Some(8)),
             (Self::Procedure, Strike::Fail) => (2, None),
@@ -61,7 +61,7 @@ impl Class {
     fn penalty(self, phase: &Phase) -> usize {
         match (phase, self) {
             (Phase::Rejoin | Phase::Restart, _)
-            | (Phase::Routine | Phase::Stop | Phase::Idle, Self::Data)
+            | (Phase::Routine | Phase::Stop, Self::Data)
             | (_, Self::Procedure) => 0,
             (Phase::Failover, Self::Protocol(_)) => 2,
             _ => 5,
@@ -97,8 +97,8 @@ fn of_phase(
 ) -> Vec<(usize, Episode)> {
     let phase = &plain.phase;
     let mut classes = BTreeMap::<Class, Vec<Option<&Point>>>::new();
-    // Without any point, these phases are the same as others.
-    let has_end = !points.is_empty() || !matches!(phase, Phase::Idle | Phase::RejoinAfter(_));
+    // Idle minutes without any event are not worth their cost.
+    let has_end = !points.is_empty() || *phase != Phase::Idle;
     for point in points.iter().map(Some).chain(has_end.then_some(None)) {
         classes.entry(Class::of(point, routine)).or_default().push(point);
     }
@@ -106,6 +106,7 @@ fn of_phase(
     let has_files = classes.keys().any(|class| *class < Class::Socket);
     let episode = |point: Option<&Point>, strike, has_stall| Episode {
         point: point.cloned(),
+        is_routine_change: Class::of(point, routine) == Class::Data,
         strike: Some(strike),
         has_stall,
         // Otherwise a peer that has all data would replace the leader.

@@ -44,11 +44,10 @@ fn table(keys: &str, is_durable: bool) -> Table {
 fn each_cell_has_episodes_or_a_reason_that_the_manual_gives() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/src/episodes.md");
     let (manual, table) = (std::fs::read_to_string(path).unwrap(), table("count = 3", true));
-    let cells = BTreeSet::from_iter(table.episodes().map(cell_of));
+    let cells = BTreeSet::from_iter(table.episodes().map(|it| (&it.phase, it.event(), it.strike)));
     for phase in Phase::all(&["compact".into()]) {
         for (event, strike) in EVENTS.iter().flat_map(|&event| Strike::ALL.map(|it| (event, it))) {
-            let (cell, reason) =
-                (("db", &phase, event, Some(strike)), why_empty(&phase, event, strike));
+            let (cell, reason) = ((&phase, event, Some(strike)), why_empty(&phase, event, strike));
             assert_eq!(cells.contains(&cell), reason.is_none(), "{cell:?}");
             assert!(reason.is_none_or(|reason| manual.contains(reason)), "{reason:?}");
         }
@@ -101,4 +100,17 @@ fn a_sweep_tries_each_cell_once_before_any_cell_twice_and_then_every_episode() {
         assert_eq!(BTreeSet::from_iter(planned[..cells.len()].iter().map(cell_of)), cells);
         assert!(table.episodes().all(|episode| planned.contains(episode)), "{keys}");
     }
+}
+
+#[test]
+fn the_first_pass_has_a_long_catch_up_and_fails_both_the_log_and_the_files_of_a_command() {
+    let (plan, limits, mut subject) = system("count = 3", true);
+    let routine = subject.phases.iter_mut().find(|it| it.phase == Phase::Routine).unwrap();
+    routine.points.retain(|point| !point.calls("rename"));
+    let table = Table::new(&plan, &limits, &subject);
+    let first = |strategy| table.selection(strategy).unwrap().first.iter();
+    assert!(first(RECOVERY).any(|episode| episode.backlog > 0));
+    let in_command = first(DISK_ERRORS).filter(|it| matches!(it.phase, Phase::Command(_)));
+    let points = Vec::from_iter(in_command.filter_map(|episode| episode.point.clone()));
+    assert_eq!(points, ["rename()", "write(wal)"].map(|call| Point::Call(call.into(), 0)));
 }
