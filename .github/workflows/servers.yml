@@ -39,7 +39,11 @@ jobs:
       - name: Install the servers and their drivers
         run: |
           apt-get update -qq
-          apt-get install -y -qq etcd-server nats-server postgresql python3-venv redis-server
+          apt-get install -y -qq nats-server postgresql python3-venv redis-server
+          # A sweep finds the stale reads of Debian's etcd, which this release has fixed.
+          release=https://github.com/etcd-io/etcd/releases/download/v3.6.9
+          curl -fsSL "$release/etcd-v3.6.9-linux-amd64.tar.gz" |
+              tar -xz -C /usr/local/bin --strip-components 1 --wildcards '*/etcd'
           python3 -m venv /opt/drivers
           /opt/drivers/bin/pip install --quiet nats-py psycopg2-binary redis
           printf '%s\n' /opt/drivers/bin /usr/lib/postgresql/*/bin >>"$GITHUB_PATH"
