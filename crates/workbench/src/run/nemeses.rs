@@ -22,6 +22,7 @@ mod fault;
 mod flaky;
 mod host_actions;
 mod kill;
+mod late;
 mod links;
 mod loss;
 mod membership;
@@ -43,6 +44,8 @@ mod syncs;
 mod targets;
 mod watcher;
 
+use std::cell::RefCell;
+use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_check::internal::CompactSort;
@@ -59,6 +62,7 @@ use self::episodes::EpisodeRunner;
 pub(crate) use self::fault::Fault;
 use self::fault::Injection;
 pub(crate) use self::host_actions::NO_EFFECT;
+use self::late::LateMessages;
 pub(crate) use self::operator::AIMED as AIMED_AT_COMMANDS;
 use self::operator::Operator;
 pub(crate) use self::requirements::check;
@@ -87,11 +91,11 @@ pub struct Definition {
     pub explanation: &'static str,
     /// Its options.
     pub settings: &'static [&'static Setting],
-    /// `None` for the adversary, stalls and operator commands, which have no schedule.
+    /// `None` for a fault without a schedule, such as the adversary.
     build: Option<fn(&Settings) -> Generator>,
 }
 
-/// The random faults that any run can inject, in alphabetical order.
+/// The random faults of nodes and their links that any run can inject, in alphabetical order.
 pub const ALL: &[Definition] = FAULTS;
 
 /// A static, because the closures in a constant are compiled again in every crate that uses it.
@@ -130,6 +134,8 @@ pub const ADVERSARY: &str = adversary::DEFINITION.name;
 
 pub(crate) const STALL: &str = stall::DEFINITION.name;
 
+pub(crate) const LATE: &str = late::DEFINITION.name;
+
 pub(crate) const KILL: &str = kill::DEFINITION.name;
 
 /// A failed write and a failed sync.
@@ -139,7 +145,7 @@ pub(crate) const OPERATOR: &str = operator::DEFINITION.name;
 
 /// Every fault that a plan can name: the adversary, and the random faults.
 pub fn definitions() -> impl Iterator<Item = &'static Definition> + Clone {
-    [&adversary::DEFINITION].into_iter().chain(ALL).chain(MACHINE_FAULTS)
+    [&adversary::DEFINITION, &late::DEFINITION].into_iter().chain(ALL).chain(MACHINE_FAULTS)
 }
 
 /// The names of the faults in [`ALL`].
@@ -217,6 +223,7 @@ pub(crate) struct Nemesis {
     healed_at: Option<Time>,
     operator: Option<Operator>,
     stalls: Stalls,
+    late_messages: Option<Rc<RefCell<LateMessages>>>,
     mean_pause: Duration,
     /// When every fault ends, if that is before the end of the operations.
     heal_at: Option<Time>,
@@ -272,6 +279,7 @@ impl Nemesis {
             episode_runner,
             operator: Operator::of(plan),
             stalls: Stalls::new(plan),
+            late_messages: plan.has_fault(LATE).then(|| LateMessages::start(plan, world)),
             mean_pause: plan.nemesis_interval,
             heal_at,
             calm_at,
@@ -294,6 +302,7 @@ impl Nemesis {
             .chain(self.overdue_command().map(|(_, at)| at))
             .chain(self.heal_at)
             .chain(self.stalls.due())
+            .chain(self.late_messages.as_ref().and_then(|late| late.borrow().due()))
             .min()
     }
 
@@ -357,6 +366,7 @@ impl Nemesis {
         }
         self.script.observe_syncs(&context);
         let step = (self.follow_schedules(now, &mut context))
+            .or_else(|| self.delay_message(now, &mut context))
             .or_else(|| self.run_command(now, &mut context))
             .or_else(|| self.obey_adversary(now, &mut context));
         if step.is_some() {
@@ -426,6 +436,7 @@ impl Nemesis {
     fn stop_choosing(&mut self) {
         (self.schedules, self.adversary, self.operator) = (Vec::new(), None, None);
         self.episodes.extend(self.episode_runner.take().into_iter().flat_map(|it| it.outcomes));
+        self.late_messages = None;
         self.stop_stalling();
     }
 

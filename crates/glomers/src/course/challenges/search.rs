@@ -1,11 +1,11 @@
 //! The search of each challenge: short sweeps for the mistakes that its official test rarely shows.
 //!
-//! A search demands only what the task states. It keeps the number of nodes, adds no fault of the
-//! network and no kill that the task lacks, and judges no target.
+//! A search demands only what the task states. It keeps the number of nodes, loses no message and
+//! kills no node unless the task does, and judges no target.
 
 use std::ops::Range;
 
-/// A sweep that a program must pass after the runs of a challenge.
+/// A sweep that a program must pass besides the runs of a challenge.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Sweep {
@@ -87,14 +87,11 @@ macro_rules! overlap {
     };
 }
 
-/// One message in a hundred takes up to a hundred times the latency. Requests overtake it, and with
-/// 20 ms, the usual timeouts expire.
+/// A few messages take so long that requests overtake them, and the usual timeouts expire. The
+/// others are fast, so that even a slow design completes its final reads.
 macro_rules! late {
     ($seeds:literal, $($options:literal),*) => {
-        sweep!(
-            LateReplies, $seeds, $($options),*,
-            "--concurrency 4n --latency-dist long-tail --nemesis none"
-        )
+        sweep!(LateReplies, $seeds, $($options),*, "--concurrency 4n --latency 1 --nemesis late")
     };
 }
 
@@ -130,7 +127,7 @@ pub(super) fn of(challenge: &str) -> &'static [Sweep] {
                 "-w broadcast --node-count 5 --time-limit 5 --rate 30",
                 "--latency 50 --nemesis partition"
             ),
-            late!(2, "-w broadcast --node-count 5 --time-limit 3 --rate 30 --latency 20"),
+            late!(2, "-w broadcast --node-count 5 --time-limit 3 --rate 30"),
             stalls!(8, "-w broadcast --node-count 5"),
         ],
         // Their official tests have latency, and requests that overlap.
@@ -148,7 +145,7 @@ pub(super) fn of(challenge: &str) -> &'static [Sweep] {
                 "-w g-counter --node-count 3 --time-limit 0.5 --rate 1000",
                 "--latency 10 --nemesis none"
             ),
-            late!(6, "-w g-counter --node-count 3 --time-limit 4 --rate 50 --latency 20"),
+            late!(6, "-w g-counter --node-count 3 --time-limit 4 --rate 50"),
             stalls!(6, "-w g-counter --node-count 3"),
         ],
         "5a" => &[
@@ -168,13 +165,9 @@ pub(super) fn of(challenge: &str) -> &'static [Sweep] {
             late!(
                 2,
                 "-w kafka --checks challenge --node-count 2 --time-limit 3 --rate 300",
-                "--latency 2"
+                "--nemesis-late-delay 200"
             ),
-            late!(
-                2,
-                "-w kafka --checks challenge --node-count 2 --time-limit 10 --rate 50",
-                "--latency 20"
-            ),
+            late!(2, "-w kafka --checks challenge --node-count 2 --time-limit 10 --rate 50"),
             stalls!(6, "-w kafka --checks challenge --node-count 2"),
         ],
         "6a" => &[stalls!(
@@ -192,7 +185,7 @@ pub(super) fn of(challenge: &str) -> &'static [Sweep] {
             late!(
                 2,
                 "-w txn-rw-register --checks challenge --node-count 2",
-                "--time-limit 5 --rate 100 --consistency-models read-uncommitted --latency 20"
+                "--time-limit 5 --rate 100 --consistency-models read-uncommitted"
             ),
             stalls!(
                 6,
@@ -210,7 +203,7 @@ pub(super) fn of(challenge: &str) -> &'static [Sweep] {
             late!(
                 2,
                 "-w txn-rw-register --checks challenge --node-count 2",
-                "--time-limit 5 --rate 100 --consistency-models read-committed --latency 20"
+                "--time-limit 5 --rate 100 --consistency-models read-committed"
             ),
             stalls!(
                 6,
@@ -224,7 +217,7 @@ pub(super) fn of(challenge: &str) -> &'static [Sweep] {
                 "-w lin-kv --node-count 3 --time-limit 10 --rate 100",
                 "--latency 5 --nemesis none"
             ),
-            late!(2, "-w lin-kv --node-count 3 --time-limit 10 --rate 50 --latency 20"),
+            late!(2, "-w lin-kv --node-count 3 --time-limit 10 --rate 50"),
             STALLED_STORE,
         ],
         "7b" => &[

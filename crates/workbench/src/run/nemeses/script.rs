@@ -81,7 +81,8 @@ Faults
   lose message 2 from n1 to n2
                               drop the second message sent during the fault
   delay message 2 from n1 to n2 by 1s
-                              delay that message instead
+                              delay that message instead. In both statements,
+                              one end may be a built-in service.
   slow n1 by 200ms            delay messages to and from these nodes
   delay n1 to n2 by 200ms     delay messages in this direction
   hold n1 to n2               keep messages until the fault ends; then they

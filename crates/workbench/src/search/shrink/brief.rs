@@ -8,10 +8,11 @@ use crate::executor::{ExecuteError, Executor};
 use crate::search::judge::Policy;
 
 /// The passes, which leave the nodes and the options as they are. Each may go on until all runs
-/// have done this much work. The one stall has the line of a race, so it is worth the most.
-const ORDER: [(&str, u64); 9] = [
-    ("last stalls", FOR_THE_STALL),
-    ("halves", FOR_THE_STALL),
+/// have done this much work. The one stall or late message that matters is worth the most.
+const ORDER: [(&str, u64); 10] = [
+    ("last stalls", FOR_THE_FAULT),
+    ("late messages", FOR_THE_FAULT),
+    ("halves", FOR_THE_FAULT),
     ("finding", FOR_THE_REST),
     ("bystanders", FOR_THE_REST),
     ("random delays", FOR_THE_REST),
@@ -20,7 +21,7 @@ const ORDER: [(&str, u64); 9] = [
     ("operations", FOR_THE_REST),
     ("faults", FOR_THE_REST),
 ];
-const FOR_THE_STALL: u64 = 450_000;
+const FOR_THE_FAULT: u64 = 450_000;
 const FOR_THE_REST: u64 = 90_000;
 
 /// Removes faults and operations, within a budget of work.

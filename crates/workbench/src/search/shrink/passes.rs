@@ -13,7 +13,7 @@ use glomers_protocol::NodeId;
 use glomers_world::{Latency, LatencyDistribution, LinkOrder};
 
 use super::Smallest;
-use super::scenario::{MANY, Scenario};
+use super::scenario::{MANY, Scenario, late_period};
 use super::tried::Suspects;
 use crate::plan::{Plan, PlannedDelay, Schedule};
 use crate::workloads::clients::DEFAULT_TIMEOUT;
@@ -36,10 +36,11 @@ const OTHER_DELAYS: u64 = 3;
 const SAME_DELAYS: u64 = 1;
 
 /// This many passes precede the search for an earlier failure.
-pub(super) const FIRST_PASSES: usize = 3;
+pub(super) const FIRST_PASSES: usize = 4;
 
 pub(super) const PASSES: &[Pass] = &[
     Pass { name: "last stalls", seeds: SAME_DELAYS, next: last_stalls },
+    Pass { name: "late messages", seeds: SAME_DELAYS, next: late_messages },
     Pass { name: "halves", seeds: SAME_DELAYS, next: halves },
     Pass { name: "finding", seeds: OTHER_DELAYS, next: finding },
     Pass { name: "bystanders", seeds: SAME_DELAYS, next: bystanders },
@@ -114,13 +115,23 @@ impl Position {
 /// Keeps only the last stalls, because a run ends at its first violation.
 fn last_stalls(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     const TRIES: [(usize, bool); 4] = [(1, true), (4, true), (1, false), (4, false)];
-    let (run, count) = (&smallest.scenario, smallest.scenario.faults.len());
+    let (run, count) = (&smallest.scenario, smallest.scenario.stalls().count());
     let &(kept, trims) = TRIES.get(position.next_step()).filter(|_| count > MANY)?;
-    run.with_stalls(count - kept..count, trims)
+    run.with_faults(count - kept..count, trims)
 }
 
-/// Keeps half of the stalls. A race needs one among hundreds. As long as the operations of the
-/// other half can go too, each step halves the cost of the next.
+/// Keeps only the messages that are late during an operation that the finding names.
+fn late_messages(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
+    let (mut run, named) = (smallest.scenario.clone(), &smallest.run.suspects.periods);
+    let overlaps =
+        |late: Range<Duration>| named.iter().any(|it| it.start < late.end && late.start < it.end);
+    run.faults.retain(|statement| late_period(statement).is_none_or(overlaps));
+    let has_fewer = (1..smallest.scenario.faults.len()).contains(&run.faults.len());
+    (position.next_step() == 0 && has_fewer).then_some(run)
+}
+
+/// Keeps half of the stalls or late messages. A failure needs one among hundreds. As long as the
+/// operations of the other half can go too, each step halves the cost of the next.
 fn halves(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     let (run, count) = (&smallest.scenario, smallest.scenario.faults.len());
     if position.was_kept {
@@ -128,7 +139,7 @@ fn halves(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     }
     let step = position.next_step();
     let kept = if step.is_multiple_of(2) { count / 2..count } else { 0..count / 2 };
-    (count > 1 && step < 4).then(|| run.with_stalls(kept, step < 2))?
+    (count > 1 && step < 4).then(|| run.with_faults(kept, step < 2))?
 }
 
 /// Keeps only the operations that the finding names, or else those on the same keys.

@@ -9,7 +9,7 @@ use super::tried::OperationId;
 use crate::plan::{Plan, PlannedOperation};
 use crate::run::CheckedPlan;
 use crate::run::nemeses::script::{self, Start, Statement};
-use crate::run::nemeses::{REACTION_TIME, STALL};
+use crate::run::nemeses::{Fault, REACTION_TIME, STALL};
 use crate::workloads::generator::LAST;
 
 /// With at most this many operations, coarse changes are skipped: later passes try each operation.
@@ -27,6 +27,14 @@ pub(super) struct Scenario {
 fn stall_period(statement: &Statement) -> Option<Range<Duration>> {
     let Start::At(start) = statement.start else { return None };
     (statement.fault.as_ref()?.name() == STALL).then_some(start..start + statement.lasts?)
+}
+
+/// About when the message of a statement is in flight, if the statement delays a single one.
+pub(super) fn late_period(statement: &Statement) -> Option<Range<Duration>> {
+    match (&statement.start, statement.fault.as_ref()?) {
+        (Start::At(start), Fault::OneMessage { delay, .. }) => Some(*start..*start + (*delay)?),
+        _ => None,
+    }
 }
 
 impl Scenario {
@@ -170,14 +178,15 @@ impl Scenario {
     }
 
     /// Keeps the first or the last faults, and if it `trims`, only the operations of their period.
-    /// `None` unless all faults are stalls.
-    pub(super) fn with_stalls(&self, kept: Range<usize>, trims: bool) -> Option<Self> {
+    /// `None` unless all faults are stalls or late messages.
+    pub(super) fn with_faults(&self, kept: Range<usize>, trims: bool) -> Option<Self> {
         /// A stalled thread may serve an earlier request, and a later one may reveal the damage.
         const MARGIN: Duration = Duration::from_millis(50);
-        let count = Some(self.faults.len()).filter(|count| *count == self.stalls().count())?;
-        let fewer = self.without_faults(kept.end..count).without_faults(0..kept.start);
-        let start = fewer.stalls().map(|stall| stall.start).min()?;
-        let end = fewer.stalls().map(|stall| stall.end).max()?;
+        let periods = self.faults.iter().map(|it| stall_period(it).or_else(|| late_period(it)));
+        let periods: Vec<Range<Duration>> = periods.collect::<Option<_>>()?;
+        let fewer = self.without_faults(kept.end..periods.len()).without_faults(0..kept.start);
+        let start = periods[kept.clone()].iter().map(|period| period.start).min()?;
+        let end = periods[kept.clone()].iter().map(|period| period.end).max()?;
         Some(match (trims, kept.start) {
             (false, _) => fewer,
             (true, 0) => fewer.until(end + MARGIN + self.plan.liveness),

@@ -1,6 +1,8 @@
 //! The outcome of a run that a shrink tried, and the operations involved in its failure.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::time::Duration;
 
 use glomers_check::{Finding, Operation, OperationKind, Process, Subject, Value};
 
@@ -88,6 +90,8 @@ pub(super) type OperationId = (usize, usize);
 pub(super) struct Suspects {
     /// The operations that the finding names, and those that wrote the values that it names.
     pub(super) named: BTreeSet<OperationId>,
+    /// When each of the named operations was in progress.
+    pub(super) periods: Vec<Range<Duration>>,
     /// All operations on the same keys, up to the last named one.
     pub(super) related: BTreeSet<OperationId>,
     /// All operations on the same keys: a transaction's effects may become visible only later.
@@ -102,6 +106,7 @@ impl Suspects {
     fn of(finding: &Finding, history: &[Operation], concurrency: usize) -> Self {
         let mut operations: Vec<(OperationId, &Operation)> = Vec::new();
         let (mut named, mut failed) = (BTreeSet::new(), BTreeSet::new());
+        let mut periods: BTreeMap<OperationId, Range<Duration>> = BTreeMap::new();
         // How many operations each thread has begun; the last of them may be in progress.
         let mut begun: BTreeMap<usize, usize> = BTreeMap::new();
         for operation in history {
@@ -114,12 +119,15 @@ impl Suspects {
             } else if operation.kind == OperationKind::Fail {
                 failed.insert((thread, count.saturating_sub(1)));
             }
+            let (id, time) =
+                ((thread, count.saturating_sub(1)), Duration::from_nanos(operation.time_ns));
+            periods.entry(id).and_modify(|period| period.end = time).or_insert(time..Duration::MAX);
             let writes = |subject: &Subject| {
                 operation.kind == OperationKind::Invoke && writes(&operation.value, subject)
             };
             if finding.operations.contains(&operation.index) || finding.subjects.iter().any(writes)
             {
-                named.insert((thread, count.saturating_sub(1)));
+                named.insert(id);
             }
         }
         if named.is_empty() {
@@ -143,7 +151,8 @@ impl Suspects {
         let (until_last, same_keys) = (related(&operations[..until]), related(&operations));
         let reads = operations.iter().filter(|(_, operation)| &*operation.f == "read");
         let reads = reads.map(|(id, _)| *id).collect();
-        Self { named, related: until_last, same_keys, failed, reads }
+        let periods = named.iter().filter_map(|id| periods.remove(id)).collect();
+        Self { named, periods, related: until_last, same_keys, failed, reads }
     }
 }
 

@@ -13,7 +13,7 @@ use super::limits::{Limits, Swarm};
 use super::promise::{has_targets, is_consensus};
 use crate::plan::span::Span;
 use crate::plan::{Behavior, FaultScript, HostKind, KillStorage, Plan, numbered_nodes};
-use crate::run::nemeses::{ADVERSARY, STALL};
+use crate::run::nemeses::{ADVERSARY, LATE, STALL};
 use crate::{text, workloads};
 
 /// The minimum length of the period without faults at the end of a run.
@@ -79,7 +79,7 @@ pub(super) fn vary_load(plan: &mut Plan, limits: &Limits) -> Vec<String> {
     }
     if needs_calm_period(plan) {
         add_calm_period(plan);
-        let is_rate_open = swarm.rate || has_stalls && limits.is_official;
+        let is_rate_open = swarm.rate || (has_stalls || plan.has_fault(LATE)) && limits.is_official;
         plan.load.has_quiet_end = is_rate_open && !has_targets(plan);
         plan.load.rereads = swarm != Swarm::NONE && !has_targets(plan);
         plan.load.has_full_calm = seed % SEEDS_PER_FULL_CALM == SEEDS_PER_FULL_CALM - 1;

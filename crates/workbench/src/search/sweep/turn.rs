@@ -11,7 +11,7 @@ use super::{promise, swarm};
 use crate::plan::service::TestRule;
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, KillStorage, Plan};
-use crate::run::nemeses::{ADVERSARY, KILL, OPERATOR, STALL};
+use crate::run::nemeses::{ADVERSARY, KILL, LATE, OPERATOR, STALL};
 use crate::run::registry::find_setting;
 use crate::search::trial::Trial;
 use crate::text::joined;
@@ -130,6 +130,9 @@ impl Turn<'_> {
         faults.retain(|_| random.chance(0.5));
         faults.extend(faults.is_empty().then_some(fallback));
         plan.nemesis.extend(faults.iter().map(|&name| name.to_owned()));
+        if faults == [LATE] {
+            return Some("late messages".to_owned());
+        }
         let interval = plan.nemesis_interval.mul_f64(0.2 * 10_f64.powf(random.f64()));
         self.set_interval(plan, interval.min(plan.time_limit / 4));
         Some(format!("{} every {} s", faults.join(" and "), plan.nemesis_interval.as_secs_f64()))

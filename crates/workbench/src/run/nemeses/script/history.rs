@@ -39,9 +39,10 @@ pub fn of_history(plan: &CheckedPlan, history: &[Operation]) -> FaultScript {
                 let text = request.value.as_str();
                 let mut statements = text.iter().flat_map(|_| plan.faults());
                 let statement = statements.find(|statement| Some(&*statement.to_string()) == text);
-                let fault = match (statement, text) {
+                let statement = statement.cloned().or_else(|| parse_quoted(plan, text?));
+                let fault = match (&statement, text) {
                     (Some(statement), _) => statement.fault.clone(),
-                    (None, Some(attack)) => parse_quoted(plan, attack).and_then(|it| it.fault),
+                    (None, Some(_)) => None,
                     (None, None) if name == OPERATOR => {
                         command_entry::parse(&result.value).map(|(command, node, _)| Fault::Run {
                             command: command.to_owned(),
@@ -108,7 +109,8 @@ fn ending(active: &[Active<'_>], name: &str, now: Time) -> Option<usize> {
         .or_else(|| first(&|_| true))
 }
 
-/// A statement that the history quotes: at the start of a stall, and at both ends of an attack.
+/// A statement that the history quotes: at the start of a stall or a late message, and at both ends
+/// of an attack.
 fn parse_quoted(plan: &CheckedPlan, text: &str) -> Option<Statement> {
     super::in_plan(text, plan).ok()?.pop()
 }

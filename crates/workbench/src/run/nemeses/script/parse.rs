@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use glomers_protocol::NodeId;
 use glomers_world::internal::stalls::{Point, Site};
-use glomers_world::{MessageEnd, Side};
+use glomers_world::{MessageEnd, Side, services};
 
 use super::super::connection::ConnectionFault;
 use super::super::fault::Fault;
@@ -368,9 +368,14 @@ impl<'a> Reader<'a> {
     fn nth_message(&mut self) -> Result<NthMessage, ScriptError> {
         let position = self.ordinal()?;
         self.expect("from")?;
-        let src = self.node()?;
+        let src = self.node_or_service()?;
         self.expect("to")?;
-        Ok(NthMessage { src, dest: self.node()?, position })
+        Ok(NthMessage { src, dest: self.node_or_service()?, position })
+    }
+
+    fn node_or_service(&mut self) -> Result<NodeId, ScriptError> {
+        let is_service = services::find(self.peek().text).is_some();
+        if is_service { Ok(self.take().text.into()) } else { self.node() }
     }
 
     /// `at write(state) hit 2`, or `at 0x4a3f:9f3a01c2 worker store 1`.
