@@ -273,11 +273,6 @@ fn a_replay_confirms_the_cause_for_a_program_whose_messages_are_opaque() {
     let program = format!("{NODES}/base64_proxy.py -- {NODES}/nearly_right.py gossips-once");
     let ended =
         sandbox.glomers(format!("test {GOSSIP_OPTIONS} --virtual --seed 1 --bin {program}"));
-    assert_eq!(diagnosis(&sandbox).2, Some(EvidenceKind::LostDuringFaults), "{}", ended.stdout);
-    // A very slow machine skips the replay.
-    let results: serde_json::Value =
-        serde_json::from_str(&sandbox.read("results.json")).expect("JSON");
-    if results["trail"].get("experiment").is_some() {
-        ended.expect_code(1).expect_said(&["In a replay that delivers the dropped `gossip`"]);
-    }
+    assert_eq!(diagnosis(&sandbox).2, None, "only a replay can show it:\n{}", ended.stdout);
+    ended.expect_code(1).expect_said(&["In a replay that delivers the dropped `gossip`"]);
 }

@@ -16,7 +16,7 @@
 //!   shared phrases.
 //! - `execution`: the steps of a failed test program.
 //! - [`trail`]: the result.
-//! - `experiment`: reads a replay with one change, which tests a cause.
+//! - `experiment`: proposes and reads a replay with one change, which tests a cause.
 
 mod carried;
 mod case;
@@ -102,8 +102,6 @@ fn diagnose(records: &mut dyn Iterator<Item = Record>, question: &Question) -> T
     let mut evidence = detectors::run(&case);
     if question.kind.is_some() {
         story::stalls::add_to(&mut evidence, &case);
-        let first_fact = evidence.iter().take_while(|found| found.is_cause).count();
-        evidence.splice(first_fact..first_fact, story::late::describe(&run));
     }
     // The slow-path detector supplies its own steps.
     let has_path = evidence.iter().any(|found| found.kind == EvidenceKind::SlowPath);
@@ -124,12 +122,15 @@ fn diagnose(records: &mut dyn Iterator<Item = Record>, question: &Question) -> T
         for found in &mut evidence {
             found.steps.retain(|step| !faults.iter().any(|fault| fault.includes(step)));
         }
+        story.steps.retain(|step| !faults.iter().any(|fault| fault.delays(step)));
         let kills = faults.iter().flat_map(faults::Disruption::kills);
         losses = Losses::new(&scope.nodes, kills.map(|kill| (kill.node.clone(), kill.at)));
-        story.faults = faults::steps(faults, &scope.period, &cause);
+        story.faults = faults::steps(&run, faults, &scope.period, &cause);
     }
     story.states = question.kind.and_then(|_| story::states::describe(&run, &scope));
-    let trail = Trail::new(case.subject(), evidence, story).with_losses(losses);
+    let trail = Trail::new(case.subject(), evidence, story)
+        .with_losses(losses)
+        .or_suspect(|| experiment::suspect(&case));
     if run.is_opaque() { trail.of_servers(Excerpt::new(&case, &scope)) } else { trail }
 }
 

@@ -2,7 +2,9 @@
 //!
 //! A detector's sentence must be true of the run whatever the nodes' messages mean, or rest on a
 //! proven [`Flow`](super::flow::Flow). It may call its evidence the cause only if the evidence
-//! involves the case's operations or values. A hint needs a sign of the mistake in this run.
+//! involves the case's operations or values. A node handles requests concurrently, so an access to
+//! a service belongs to an operation only if their data agree. A hint needs a sign of the mistake
+//! in this run.
 
 mod counters;
 mod crashes;
@@ -47,6 +49,7 @@ const DETECTORS: &[&[Detector]] = &[
         services::ignored_cas,
         services::blind_write,
         services::retried_write,
+        services::skipped_offset,
         counters::unbalanced_writes,
         services::stale_seq_kv,
         counters::cached_read,
@@ -61,7 +64,6 @@ const DETECTORS: &[&[Detector]] = &[
         delivery::not_delivered,
         missed_writes::unreachable,
         missed_writes::never_learned,
-        missed_writes::lost_during_faults,
     ],
     &[
         counters::lost_in_crash,
@@ -79,6 +81,7 @@ const DETECTORS: &[&[Detector]] = &[
         replies::no_reply,
     ],
     &[waits::deadlock, waits::no_recovery],
+    &[waits::only_late_message],
     &[counters::totals],
     &[results::not_found],
 ];

@@ -85,7 +85,7 @@ pub enum EvidenceKind {
     Ignored,
     /// A node received messages, but returned only its own writes.
     NeverLearned,
-    /// Exactly the writes during faults are missing.
+    /// Exactly the writes during faults are missing. Only earlier versions report it.
     LostDuringFaults,
     /// A later value arrived before an earlier one.
     Reordered,
@@ -97,7 +97,7 @@ pub enum EvidenceKind {
     NotFound,
     /// The journal was too large to analyze in full.
     Truncated,
-    /// Servers were killed after a write, or their connections were held.
+    /// What a fault did, such as a kill after a write, a stall or a late message.
     Disruption,
     /// A node began to lead on a reply that was older than its request.
     LateReply,
@@ -167,6 +167,18 @@ pub(super) struct Suspect {
     pub(super) missing: Option<(ClientValue, NodeId)>,
 }
 
+impl Suspect {
+    /// `None` unless a fault dropped the message.
+    pub(super) fn new(sent: &Transfer, missing: Option<(ClientValue, NodeId)>) -> Option<Self> {
+        sent.is_dropped_by_fault().then(|| Self {
+            number: sent.number,
+            sequence: sent.sequence(),
+            body: sent.body.clone(),
+            missing,
+        })
+    }
+}
+
 impl Evidence {
     pub(super) fn cause(kind: EvidenceKind, sentence: Text) -> Self {
         Self {
@@ -217,12 +229,6 @@ impl Evidence {
 
     /// Proposes a message for the experiment, if a fault dropped it.
     pub(super) fn suspect(self, sent: &Transfer, missing: Option<(ClientValue, NodeId)>) -> Self {
-        let suspect = sent.is_dropped_by_fault().then(|| Suspect {
-            number: sent.number,
-            sequence: sent.sequence(),
-            body: sent.body.clone(),
-            missing,
-        });
-        Self { suspect, ..self }
+        Self { suspect: Suspect::new(sent, missing), ..self }
     }
 }

@@ -1,12 +1,24 @@
-//! Reads the journal of a replay that delivered a dropped message.
+//! Proposes a dropped message, and reads the journal of a replay that delivered it.
 
 use glomers_check::{Text, Validity, text};
 use glomers_world::journal::JournalReader;
 
+use super::case::Case;
 use super::evidence::Suspect;
 use super::question::Question;
+use super::reach::Reach;
 use super::recording::Recording;
 use super::wording::{kind, name};
+
+/// The first dropped message that could have carried a missing value toward its reader. This is a
+/// guess, so a report mentions it only if the replay confirms it.
+pub(super) fn suspect(case: &Case<'_>) -> Option<Suspect> {
+    let gap = case.gaps.iter().find(|gap| gap.is_of_set() && gap.origin() != gap.reader())?;
+    let mut dropped = Reach::new(case.run, gap.origin(), gap.period.clone()).sent;
+    dropped.retain(|sent| sent.in_reply_to().is_none() && sent.is_dropped_by_fault());
+    let first = dropped.iter().find(|sent| sent.dest == *gap.reader()).or(dropped.first())?;
+    Suspect::new(first, Some((gap.value.clone(), gap.reader().clone())))
+}
 
 /// `None` unless delivering the message made a difference.
 pub(super) fn describe_delivery(

@@ -6,7 +6,7 @@ use glomers_check::internal::CompactSort;
 use glomers_check::{Text, text};
 use glomers_protocol::NodeId;
 
-use super::recording::{Fault, Incident, Recording};
+use super::recording::{Fault, Incident, LateMessage, Recording};
 use super::step::{Importance, Step};
 use super::wording::{clip, names, seconds};
 use crate::run::nemeses::Targets;
@@ -26,6 +26,8 @@ pub(super) struct Disruption<'a> {
 
 enum Source<'a> {
     Rule(&'a Fault),
+    /// It lasts until the message arrives.
+    Late(&'a Fault, LateMessage<'a>),
     /// The kills or the pauses that began together and ended together.
     Incidents(Vec<&'a Incident>),
 }
@@ -37,10 +39,7 @@ pub(super) fn touching<'a>(
     period: &Range<u64>,
 ) -> Vec<Disruption<'a>> {
     let mut faults = kills_and_pauses(run);
-    faults.extend(run.faults.iter().map(|fault| {
-        let ended = if fault.is_instant { Some(fault.began) } else { fault.ended };
-        Disruption { began: fault.began, ended, source: Source::Rule(fault) }
-    }));
+    faults.extend(run.faults.iter().map(|fault| Disruption::of_rule(run, fault)));
     faults.retain(|fault| {
         fault.overlaps(period) && nodes.iter().any(|node| fault.touches(run, node))
     });
@@ -75,6 +74,7 @@ fn kills_and_pauses(run: &Recording) -> Vec<Disruption<'_>> {
 /// The steps for the faults of a period, the most relevant first: those that the steps of the
 /// cause refer to, then those that stop a node or a link, and among equals the latest.
 pub(super) fn steps(
+    run: &Recording,
     mut faults: Vec<Disruption<'_>>,
     period: &Range<u64>,
     cause: &[Step],
@@ -87,7 +87,8 @@ pub(super) fn steps(
     let mut steps = Vec::new();
     for (rank, fault) in faults.iter().enumerate() {
         let importance = if rank < KEY_FAULTS { Importance::Key } else { Importance::Normal };
-        let (start, end) = fault.steps(|end| rank < KEY_FAULTS && period.contains(&end.sequence));
+        let (start, end) =
+            fault.steps(run, |end| rank < KEY_FAULTS && period.contains(&end.sequence));
         steps.push(start.of(importance));
         steps.extend(end.map(|end| end.of(Importance::Minor)));
     }
@@ -95,10 +96,19 @@ pub(super) fn steps(
 }
 
 impl<'a> Disruption<'a> {
+    fn of_rule(run: &'a Recording, fault: &'a Fault) -> Self {
+        if let Some(late @ LateMessage { message, .. }) = run.late_message(fault) {
+            let ended = message.arrival().or(message.loss().map(|(at, _)| at));
+            return Self { began: message.sent, ended, source: Source::Late(fault, late) };
+        }
+        let ended = if fault.is_instant { Some(fault.began) } else { fault.ended };
+        Self { began: fault.began, ended, source: Source::Rule(fault) }
+    }
+
     /// `None` for a kill or a pause.
     pub(super) fn rule(&self) -> Option<&'a Fault> {
         match self.source {
-            Source::Rule(fault) => Some(fault),
+            Source::Rule(fault) | Source::Late(fault, _) => Some(fault),
             Source::Incidents(_) => None,
         }
     }
@@ -112,15 +122,21 @@ impl<'a> Disruption<'a> {
         self.incidents().iter().copied().filter(|incident| incident.is_crash())
     }
 
-    /// Whether a step is one of its kills or pauses.
+    /// Whether a step is one of its kills or pauses, or its late message.
     pub(super) fn includes(&self, step: &Step) -> bool {
         self.incidents().iter().any(|incident| incident.at.sequence == step.sequence)
+            || self.delays(step)
+    }
+
+    /// Whether a step is that of its late message.
+    pub(super) fn delays(&self, step: &Step) -> bool {
+        matches!(self.source, Source::Late(_, late) if late.shown().sequence() == step.sequence)
     }
 
     fn incidents(&self) -> &[&'a Incident] {
         match &self.source {
             Source::Incidents(group) => group,
-            Source::Rule(_) => &[],
+            Source::Rule(_) | Source::Late(..) => &[],
         }
     }
 
@@ -141,6 +157,7 @@ impl<'a> Disruption<'a> {
         match &fault.targets {
             Targets::All => true,
             Targets::Links(links) => links.iter().any(|(src, dest)| src == node || dest == node),
+            Targets::LateMessage(message, _) => message.src == *node || message.dest == *node,
             // A reset also hits the other end of each connection.
             Targets::Nodes(nodes) => {
                 nodes.contains(node)
@@ -150,12 +167,13 @@ impl<'a> Disruption<'a> {
     }
 
     /// Its start, and its end if that gets a step. The summary of the start has both times.
-    fn steps(&self, has_step: impl Fn(&Position) -> bool) -> (Step, Option<Step>) {
+    fn steps(&self, run: &Recording, has_step: impl Fn(&Position) -> bool) -> (Step, Option<Step>) {
         let ended = self.ended.filter(|at| *at != self.began);
         let at_end = |words: &str| -> Text {
             ended.map(|at| text!("{words} {}", seconds(at.time))).unwrap_or_default()
         };
         let (start, summary, end) = match &self.source {
+            Source::Late(_, late) => return (run.show_late(*late), None),
             Source::Rule(fault) if fault.is_stall || fault.is_command => {
                 let what = clip(&fault.description, DESCRIPTION_CHARS);
                 let end = fault.ending.as_deref().unwrap_or("the stall ends");

@@ -7,6 +7,7 @@ mod sockets;
 
 use std::ops::{Deref, Range};
 use std::sync::Arc;
+use std::time::Duration;
 
 use glomers_check::{Operation, OperationKind, Piece};
 use glomers_node::Time;
@@ -105,6 +106,22 @@ pub(super) struct Fault {
     /// Whether it is an operator command.
     pub(super) is_command: bool,
     pub(super) targets: Targets,
+}
+
+/// The message that a fault has singled out and delayed.
+#[derive(Clone, Copy)]
+pub(super) struct LateMessage<'a> {
+    pub(super) message: &'a Transfer,
+    /// The request that it answers, if it is a reply.
+    pub(super) request: Option<&'a Transfer>,
+    pub(super) delay: Duration,
+}
+
+impl<'a> LateMessage<'a> {
+    /// The message that stands for it in a trail. A reply means little without its request.
+    pub(super) fn shown(self) -> &'a Transfer {
+        self.request.unwrap_or(self.message)
+    }
 }
 
 impl Recording {
@@ -213,6 +230,20 @@ impl Recording {
     pub(super) fn conflict_of(&self, violation: &Incident) -> Option<&Conflict> {
         let mut conflicts = self.conflicts.iter();
         conflicts.find(|(at, _)| at + 1 == violation.at.sequence).map(|(_, conflict)| conflict)
+    }
+
+    /// The message that a fault delayed, if the fault is of that kind and met its message.
+    pub(super) fn late_message(&self, fault: &Fault) -> Option<LateMessage<'_>> {
+        let Targets::LateMessage(target, delay) = &fault.targets else { return None };
+        let period = fault.began.sequence..fault.ended.map_or(u64::MAX, |at| at.sequence);
+        let mut on_link = self
+            .sent_in(period)
+            .iter()
+            .filter(|sent| sent.src == target.src && sent.dest == target.dest);
+        let message = on_link.nth(usize::try_from(target.position - 1).ok()?)?;
+        let late = LateMessage { message, request: self.request_of(message), delay: *delay };
+        // After an omission, the position of a message is unknown.
+        (message.index < self.prefix().len()).then_some(late)
     }
 
     /// The faults that were active when the network dropped a message.
@@ -341,6 +372,10 @@ impl Fault {
 
     pub(super) fn is_active_at(&self, at: Position) -> bool {
         self.began < at && self.ended.is_none_or(|end| at < end)
+    }
+
+    pub(super) fn is_late_message(&self) -> bool {
+        matches!(self.targets, Targets::LateMessage(..))
     }
 
     pub(super) fn is_partition(&self) -> bool {

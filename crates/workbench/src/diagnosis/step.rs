@@ -133,6 +133,10 @@ impl Step {
         Self { route: Some(route), summary: Some(short), ..step }
     }
 
+    pub(super) fn into_fault(self) -> Self {
+        Self { is_fault: true, ..self }
+    }
+
     pub(super) fn of(self, importance: Importance) -> Self {
         Self { importance, ..self }
     }

@@ -8,6 +8,7 @@ use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use serde_json::Value as Json;
 
 use super::recording::{Recording, Transfer};
+use super::values::{self, ClientValue, plain};
 
 const SEQ_KV: &str = "seq-kv";
 const SERVICES: [&str; 2] = ["lin-kv", SEQ_KV];
@@ -165,5 +166,60 @@ impl<'a> Access<'a> {
             "write" => self.request.field("value"),
             _ => self.request.field("to"),
         }
+    }
+
+    /// Whether its key contains a client's key or an offset: `log-21/5` contains 21, but not 2.
+    pub(super) fn key_contains(&self, part: &str) -> bool {
+        let key = plain(&self.request.field("key").unwrap_or_default());
+        key.match_indices(part).any(|(start, _)| {
+            !key[..start].ends_with(char::is_numeric)
+                && !key[start + part.len()..].starts_with(char::is_numeric)
+        })
+    }
+
+    /// How many copies of a client's value it has. They count only if it has the value's key too.
+    pub(super) fn copies_of(&self, ClientValue { key, value }: &ClientValue) -> usize {
+        let stored = self.value().unwrap_or_default();
+        let has_key = key.as_ref().is_none_or(|key| {
+            self.key_contains(key) || occurrences(&stored, key) > usize::from(key == value)
+        });
+        if has_key { occurrences(&stored, value) } else { 0 }
+    }
+
+    /// Whether it has a value that a client's request writes.
+    pub(super) fn stores(&self, run: &Recording, request: &Transfer) -> bool {
+        // A bare number may be an offset that equals the value by accident.
+        let is_bare = self.value().is_some_and(|value| value.is_number());
+        let is_misplaced = is_bare
+            && allocated(run, request)
+                .is_some_and(|offset| !self.key_contains(&offset.to_string()));
+        !is_misplaced
+            && values::written(&request.json()).iter().any(|value| self.copies_of(value) > 0)
+    }
+
+    /// Whether it sets a counter to the id or offset that a request returned, or to the next one.
+    pub(super) fn allocates(&self, run: &Recording, request: &Transfer) -> bool {
+        let counter = self.value().and_then(|value| value.as_u64());
+        counter
+            .zip(allocated(run, request))
+            .is_some_and(|(counter, returned)| matches!(counter.checked_sub(returned), Some(0 | 1)))
+    }
+}
+
+/// The numeric id or the offset that a client's request returned.
+pub(super) fn allocated(run: &Recording, request: &Transfer) -> Option<u64> {
+    let reply = run.acknowledgment(request)?.json();
+    plain(reply.get("offset").or_else(|| reply.get("id"))?).parse().ok()
+}
+
+/// How often a value appears in a JSON value, as a scalar or as a key.
+fn occurrences(whole: &Json, value: &str) -> usize {
+    match whole {
+        Json::Array(items) => items.iter().map(|item| occurrences(item, value)).sum(),
+        Json::Object(entries) => entries
+            .iter()
+            .map(|(key, part)| usize::from(key == value) + occurrences(part, value))
+            .sum(),
+        scalar => usize::from(plain(scalar) == value),
     }
 }

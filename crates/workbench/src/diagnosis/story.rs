@@ -3,7 +3,6 @@
 
 mod assertion;
 mod keyed;
-pub(super) mod late;
 pub(super) mod stalls;
 pub(super) mod states;
 mod steps;

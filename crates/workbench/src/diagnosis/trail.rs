@@ -126,6 +126,14 @@ impl Trail {
         self
     }
 
+    /// Proposes a message for the experiment, if no cause is known.
+    pub(super) fn or_suspect(mut self, find: impl FnOnce() -> Option<Suspect>) -> Self {
+        if self.cause().is_none() {
+            self.details.suspect = find();
+        }
+        self
+    }
+
     /// Adapts a trail to nodes that communicate by TCP. Its minor steps would only repeat the
     /// history, and their room goes to log lines.
     pub(super) fn of_servers(mut self, excerpt: Excerpt) -> Self {
@@ -264,7 +272,7 @@ impl Trail {
         self.details.experiment.as_ref()
     }
 
-    /// The number of the dropped message that the cause blames, if it blames one.
+    /// The number of the dropped message that a replay should deliver, if there is one.
     pub(crate) fn dropped_message(&self) -> Option<u64> {
         self.details.suspect.as_ref().map(|suspect| suspect.number)
     }

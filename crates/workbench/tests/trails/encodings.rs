@@ -18,12 +18,8 @@ use glomers_world::journal::{Entry, Record};
 use serde_json::{Map, Value as Json, json};
 
 /// The evidence that replaces a more specific kind if messages can't be read.
-const FALLBACKS: [EvidenceKind; 4] = [
-    EvidenceKind::Unreachable,
-    EvidenceKind::LostDuringFaults,
-    EvidenceKind::NeverLearned,
-    EvidenceKind::LostInCrash,
-];
+const FALLBACKS: [EvidenceKind; 3] =
+    [EvidenceKind::Unreachable, EvidenceKind::NeverLearned, EvidenceKind::LostInCrash];
 
 #[derive(Debug, Clone, Copy)]
 enum Encoding {

@@ -3,6 +3,7 @@
 //!
 //! - `sets`, `registers`, `counters`, `logs`, `transactions`: mistakes in each kind of data.
 //! - `requests`: requests that fail or never complete.
+//! - `late`: a late message, from the random fault to its step in the trail.
 //! - `limits`: nodes that send too many messages, or too slowly.
 //! - `encodings`: the property that guards all of them.
 //!
@@ -11,6 +12,7 @@
 
 mod counters;
 mod encodings;
+mod late;
 mod limits;
 mod logs;
 mod registers;

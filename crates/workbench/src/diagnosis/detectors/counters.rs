@@ -47,31 +47,33 @@ pub(super) fn unbalanced_writes(case: &Case<'_>) -> Option<Evidence> {
          services by {changed}.",
         name(node)
     );
-    let is_own_change = |access: &&Access<'_>| access.node() == node && access.is_change();
-    let is_repeated = ledger.adds.iter().find(|add| {
-        let changes = case.store().while_handling(run, add.request).filter(is_own_change);
-        changes
-            .filter(|change| {
-                change
-                    .number
-                    .zip(case.store().previous(change).map_or(Some(0), |old| old.number))
-                    .is_some_and(|(new, old)| new - old == add.amount)
-            })
-            .count()
-            > 1
-    });
+    let is_repeated = ledger
+        .adds
+        .iter()
+        .find(|add| add.request.dest == *node && applications(case, add).len() > 1);
     let repeated = is_repeated.filter(|add| add.amount.signum() == excess.signum());
     let mut evidence = Evidence::cause(EvidenceKind::UnbalancedWrites, sentence).hint_if(
         repeated.is_some(),
         "a request that timed out may have succeeded, and a retry then adds twice.",
     );
     if let Some(add) = repeated {
-        let changes = case.store().while_handling(run, add.request).filter(is_own_change);
-        let changes: Vec<&Transfer> = changes.map(|change| change.request).take(2).collect();
-        evidence = evidence.steps(run.show(&[add.request])).steps(run.show(&changes));
+        let changes = applications(case, add);
+        evidence = evidence.steps(run.show(&[add.request, changes[0], changes[1]]));
     }
     evidence.steps.extend(run.crash(node, 0..ledger.end).map(Incident::step));
     Some(evidence.steps(run.show(&[ledger.read])))
+}
+
+/// The requests with which a node changed a number by the amount of an add, while it handled that
+/// add.
+fn applications<'a>(case: &Case<'a>, add: &Add<'_>) -> Vec<&'a Transfer> {
+    let store = case.store();
+    let adds_amount = |access: &&Access<'_>| {
+        let old = store.previous(access).map_or(Some(0), |old| old.number);
+        access.is_change()
+            && access.number.zip(old).is_some_and(|(new, old)| new - old == add.amount)
+    };
+    store.while_handling(case.run, add.request).filter(adds_amount).map(|it| it.request).collect()
 }
 
 /// The services had the right sum, and the node did not ask them.

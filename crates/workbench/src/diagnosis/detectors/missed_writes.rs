@@ -1,7 +1,5 @@
 //! Why a node's reply did not reflect a write. These detectors don't interpret the nodes' messages.
 
-use std::time::Duration;
-
 use glomers_check::{Text, text};
 use glomers_protocol::NodeId;
 use rustc_hash::FxHashSet;
@@ -10,15 +8,11 @@ use super::delivery::{RETRY_HINT, advise, has_healed};
 use crate::diagnosis::case::{Case, Gap};
 use crate::diagnosis::evidence::{Claim, Evidence, EvidenceKind};
 use crate::diagnosis::reach::Reach;
-use crate::diagnosis::recording::{Fault, Incident, Recording, Transfer};
+use crate::diagnosis::recording::{Recording, Transfer};
 use crate::diagnosis::values::{self, ClientValue};
 use crate::diagnosis::wording::{
     all, common_fate, crashed, duration, kind, message_counts, name, seconds,
 };
-use crate::text::count;
-
-/// How long a node may collect values before it sends them.
-const BATCHING: Duration = Duration::from_secs(1);
 
 /// The last request during a gap in which the reader received the value from a client, or returned
 /// it to one.
@@ -221,63 +215,4 @@ pub(super) fn never_learned(case: &Case<'_>) -> Option<Evidence> {
     let evidence = Evidence::cause(EvidenceKind::NeverLearned, sentence)
         .steps(run.show(&[gap.write, example]));
     is_lossless.then(|| evidence.steps(run.show_lacking(gap.read, &gap.value)))
-}
-
-/// The reader lacks only values that were written while the network dropped messages.
-pub(super) fn lost_during_faults(case: &Case<'_>) -> Option<Evidence> {
-    let (run, gap) =
-        (case.run, case.gaps.iter().find(|gap| gap.is_of_set() && gap.origin() != gap.reader())?);
-    let reach = Reach::new(run, gap.origin(), gap.period.clone());
-    let is_news = |sent: &&&Transfer| sent.in_reply_to().is_none() && sent.is_dropped_by_fault();
-    let mut dropped = reach.sent.iter().filter(is_news);
-    let dropped =
-        *dropped.clone().find(|sent| sent.dest == *gap.reader()).or_else(|| dropped.next())?;
-    let returned: FxHashSet<ClientValue> = run.returned(gap.read).into_iter().collect();
-    let (mut missing, mut is_earlier, mut has_control) = (0, false, false);
-    for write in run
-        .client_requests()
-        .filter(|write| run.acknowledgment(write).is_some_and(|reply| reply.sent < gap.read.sent))
-    {
-        let Some(value) = values::written(&write.json()).pop() else { continue };
-        let during = |slack: Duration| {
-            let covers = |fault: &Fault| {
-                fault.affects_messages
-                    && fault.began.time <= write.sent.time + slack
-                    && fault.ended.is_none_or(|ended| write.sent < ended)
-            };
-            run.faults.iter().any(covers)
-        };
-        if returned.contains(&value) {
-            has_control |= write.dest != *gap.reader() && !during(Duration::ZERO);
-        } else if during(BATCHING) {
-            missing += 1;
-            is_earlier |= !during(Duration::ZERO);
-        } else {
-            return None;
-        }
-    }
-    let is_prompt = dropped.sent.time.since(gap.write.sent.time) <= BATCHING + BATCHING;
-    if !has_control || !is_prompt || run.incidents.iter().any(Incident::is_crash) {
-        return None;
-    }
-    let fault =
-        if run.faults.iter().all(Fault::is_partition) { "a partition" } else { "a network fault" };
-    let before = if is_earlier { " or in the second before" } else { "" };
-    let which = match missing {
-        1 => "which was".to_owned(),
-        _ => "all of which were".to_owned(),
-    };
-    let sentence = text!(
-        "{} lacks {}, {which} written during {fault}{before}. It has every other value.",
-        name(gap.reader()),
-        count(missing, "value")
-    );
-    let evidence = Evidence::cause(EvidenceKind::LostDuringFaults, sentence)
-        .hint_if(has_healed(run, &[dropped], gap.read), RETRY_HINT)
-        .suspect(dropped, Some((gap.value.clone(), gap.reader().clone())));
-    Some(
-        evidence
-            .steps(run.show(&[gap.write, dropped]))
-            .steps(run.show_lacking(gap.read, &gap.value)),
-    )
 }

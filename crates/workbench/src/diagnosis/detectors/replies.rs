@@ -5,7 +5,7 @@ use glomers_check::text;
 use crate::diagnosis::case::Case;
 use crate::diagnosis::evidence::{Evidence, EvidenceKind};
 use crate::diagnosis::question::Limit;
-use crate::diagnosis::recording::Transfer;
+use crate::diagnosis::recording::{Call, Recording, Transfer};
 use crate::diagnosis::wording::{clip, crashed, fate, kind, name, seconds};
 
 /// The last request of an operation without a result, if the case is about such a failure. In a
@@ -69,7 +69,32 @@ pub(super) fn misaddressed(case: &Case<'_>) -> Option<Evidence> {
 
 /// The node forwarded the request and received a reply, but did not answer its client.
 pub(super) fn not_relayed(case: &Case<'_>) -> Option<Evidence> {
-    let (run, request) = (case.run, unanswered(case)?);
+    unanswered(case)
+        .and_then(|request| explain_unrelayed(case.run, request))
+        .or_else(|| never_relays(case))
+}
+
+/// A node that acknowledged no write during an outage never completes a request that it forwards.
+fn never_relays(case: &Case<'_>) -> Option<Evidence> {
+    let (run, end) = (case.run, case.outage_end()?);
+    case.requests.iter().find_map(|failed| {
+        let is_forwarded = |request: &&Transfer| {
+            request.dest == failed.dest && run.forwards(request).next().is_some()
+        };
+        let forwarded = || run.client_requests().filter(is_forwarded);
+        if forwarded().any(|request| run.call_of(request).is_some_and(Call::has_result)) {
+            return None;
+        }
+        let is_unanswered_write = |request: &&Transfer| {
+            (failed.sequence()..=end).contains(&request.sequence())
+                && request.kind() != Some("read")
+                && run.reply_to(request).is_none()
+        };
+        forwarded().filter(is_unanswered_write).find_map(|write| explain_unrelayed(run, write))
+    })
+}
+
+fn explain_unrelayed(run: &Recording, request: &Transfer) -> Option<Evidence> {
     let period = run.handling(request);
     let forward = run.forwards(request).find(|forward| forward.kind() == request.kind())?;
     // A verbatim copy has the client's `msg_id`, and its reply is paired like any other.

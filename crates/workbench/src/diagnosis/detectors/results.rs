@@ -165,7 +165,8 @@ pub(super) fn exclusive_poll(case: &Case<'_>) -> Option<Evidence> {
             FindingKind::PollSkip,
         ])
     })?;
-    let (key, offset) = (plain(&send.field("key")?), run.acknowledgment(send)?.field("offset")?);
+    let acknowledgment = run.acknowledgment(send)?;
+    let (key, offset) = (plain(&send.field("key")?), acknowledgment.field("offset")?);
     let mut example = None;
     for poll in run.client_requests().filter(|request| request.kind() == Some("poll")) {
         let (Some(offsets), Some(reply)) = (poll.field("offsets"), run.acknowledgment(poll)) else {
@@ -176,7 +177,9 @@ pub(super) fn exclusive_poll(case: &Case<'_>) -> Option<Evidence> {
             if found.as_i64()? <= requested.as_i64()? {
                 return None;
             }
-            let is_example = *polled_key == key && *requested == offset && poll.sent > send.sent;
+            // Before the acknowledgment, the record may not have been written yet.
+            let is_example =
+                *polled_key == key && *requested == offset && poll.sent > acknowledgment.sent;
             example = example.or(is_example.then_some(poll));
         }
     }

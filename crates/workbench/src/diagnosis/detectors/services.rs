@@ -1,7 +1,5 @@
 //! Mistakes in the use of `lin-kv` and `seq-kv`, whose protocol is known.
 
-use std::time::Duration;
-
 use glomers_check::txn::Anomaly;
 use glomers_check::{FindingKind, Piece, text};
 use glomers_protocol::ErrorCode;
@@ -10,14 +8,11 @@ use serde_json::Value as Json;
 use crate::diagnosis::case::Case;
 use crate::diagnosis::evidence::{Evidence, EvidenceKind};
 use crate::diagnosis::recording::{Incident, Transfer};
-use crate::diagnosis::store::{Access, Effect};
-use crate::diagnosis::values::{self, plain};
+use crate::diagnosis::store::{Access, Effect, allocated};
+use crate::diagnosis::values::{self, ClientValue, plain};
 use crate::diagnosis::wording::{json, kind, name, seconds};
 use crate::run::rounds::REACTION;
 use crate::text::grouped;
-
-/// A node that stops waiting for a reply after this time has timed out.
-const TIMEOUT: Duration = Duration::from_millis(100);
 
 fn key(access: &Access<'_>) -> Piece {
     json(&access.request.field("key").unwrap_or_default())
@@ -57,7 +52,9 @@ pub(super) fn ignored_cas(case: &Case<'_>) -> Option<Evidence> {
             access.request.sequence() > last.reply.sequence()
                 && access.request.kind() != Some("read")
         };
-        let is_ignored = attempts.iter().all(|access| access.effect == Effect::FailedCas)
+        let is_own = amount.is_some() || last.stores(run, request) || last.allocates(run, request);
+        let is_ignored = is_own
+            && attempts.iter().all(|access| access.effect == Effect::FailedCas)
             && !store.while_handling(run, request).any(may_be_retry)
             && !run.sent_while_handling(request).any(|sent| sent.is_between_nodes());
         is_ignored.then_some(last.request.index)
@@ -142,32 +139,39 @@ impl<'a, 'b> Overwrite<'a, 'b> {
         *access.node() == request.dest && period.contains(&access.request.sequence())
     }
 
-    /// Whether it explains the case.
-    fn is_relevant(&self, case: &Case<'_>) -> bool {
-        let Self { write, replaced, read } = self;
-        let (old, new) = (replaced.value().unwrap_or_default(), write.value().unwrap_or_default());
-        let is_collection = old.is_array() || old.is_object();
-        let removes_value = case.writes.iter().any(|(index, request)| {
-            let value = &case.values[*index].value;
-            let is_plain_register =
+    /// Whether it removed a value that one of the case's requests had stored.
+    fn removes_value(&self, case: &Case<'_>) -> bool {
+        let Self { write, replaced, .. } = self;
+        let is_collection = replaced.value().is_some_and(|old| old.is_array() || old.is_object());
+        let is_removed = |value: &ClientValue| {
+            (case.values.is_empty() || case.values.contains(value))
+                && replaced.copies_of(value) > write.copies_of(value)
+        };
+        case.involved().any(|request| {
+            // A register is meant to be overwritten.
+            let is_register =
                 !is_collection && matches!(request.kind(), Some("write" | "cas" | "txn"));
-            // A bare number may be an offset that equals the value by accident.
-            Self::is_during(case, replaced, request)
-                && !is_plain_register
-                && (is_collection || read.is_none())
-                && occurrences(&old, value) > occurrences(&new, value)
-        });
-        let updates = || {
-            case.involved().filter(|request| {
-                is_update(request) && !matches!(request.kind(), Some("write" | "cas"))
+            !is_register
+                && Self::is_during(case, replaced, request)
+                && replaced.stores(case.run, request)
+                && values::written(&request.json()).iter().any(is_removed)
+        })
+    }
+
+    /// Whether both changes allocated the id or offset that two of the case's requests returned.
+    fn allocates_twice(&self, case: &Case<'_>) -> bool {
+        let (run, Self { write, replaced, read }) = (case.run, self);
+        let is_for = |access: &Access<'_>, request: &Transfer| {
+            Self::is_during(case, access, request) && access.allocates(run, request)
+        };
+        let has_twin = |one: &Transfer| {
+            case.involved().any(|other| {
+                other.index != one.index
+                    && is_for(write, other)
+                    && allocated(run, other) == allocated(run, one)
             })
         };
-        let is_conflict = updates().any(|one| {
-            let is_other =
-                |other: &Transfer| other.index != one.index && Self::is_during(case, write, other);
-            Self::is_during(case, replaced, one) && updates().any(is_other)
-        });
-        removes_value || (is_conflict && read.is_some())
+        read.is_some() && case.involved().any(|one| is_for(replaced, one) && has_twin(one))
     }
 }
 
@@ -191,18 +195,6 @@ fn is_reaction(write: &Access<'_>, read: &Access<'_>) -> bool {
     read.reply.arrival().is_some_and(|at| write.request.sent.time.since(at.time) < REACTION)
 }
 
-/// How often a value appears in a JSON value, as a scalar or as a key.
-fn occurrences(whole: &Json, value: &str) -> usize {
-    match whole {
-        Json::Array(items) => items.iter().map(|item| occurrences(item, value)).sum(),
-        Json::Object(entries) => entries
-            .iter()
-            .map(|(key, part)| usize::from(key == value) + occurrences(part, value))
-            .sum(),
-        scalar => usize::from(plain(scalar) == value),
-    }
-}
-
 /// A node overwrote an update that it had not read.
 pub(super) fn blind_write(case: &Case<'_>) -> Option<Evidence> {
     let (run, store) = (case.run, case.store());
@@ -224,7 +216,7 @@ pub(super) fn blind_write(case: &Case<'_>) -> Option<Evidence> {
             .replaced
             .value()
             .is_some_and(|old| old != 0 && !old.is_string() && !old.is_boolean()),
-        None => found.is_relevant(case),
+        None => found.removes_value(case) || found.allocates_twice(case),
     })?;
     let crash = run.crash(write.node(), replaced.request.sequence()..write.request.sequence());
     let crash = crash.filter(|_| read.is_none());
@@ -320,7 +312,7 @@ pub(super) fn split_cas(case: &Case<'_>) -> Option<Evidence> {
     })
 }
 
-/// A value appears twice, and its node changed a key again without waiting for the first reply.
+/// A value appears twice, and its node stored it again without waiting for the first reply.
 pub(super) fn retried_write(case: &Case<'_>) -> Option<Evidence> {
     let (run, store) = (case.run, case.store());
     if !case.question.is_one_of(&[
@@ -333,10 +325,13 @@ pub(super) fn retried_write(case: &Case<'_>) -> Option<Evidence> {
     case.involved().filter(|request| is_update(request)).find_map(|request| {
         let changes: Vec<&Access<'_>> =
             store.while_handling(run, request).filter(|access| access.is_change()).collect();
+        let written = values::written(&request.json());
         let (first, second) = changes.iter().find_map(|first| {
             let is_retry = |second: &&&Access<'_>| {
                 second.key == first.key
-                    && second.request.sent.time.since(first.request.sent.time) >= TIMEOUT
+                    && written
+                        .iter()
+                        .any(|it| (1..second.copies_of(it)).contains(&first.copies_of(it)))
                     && !first.reply.arrives_before(second.request.sequence())
             };
             Some((first, changes.iter().find(is_retry)?))
@@ -358,9 +353,57 @@ pub(super) fn retried_write(case: &Case<'_>) -> Option<Evidence> {
     })
 }
 
+/// A poll went past an offset after it had found the key of that offset's value still missing.
+pub(super) fn skipped_offset(case: &Case<'_>) -> Option<Evidence> {
+    let (run, store) = (case.run, case.store());
+    case.gaps.iter().find_map(|gap| {
+        let (send, poll, offset) = (gap.write, gap.read, allocated(run, gap.write)?);
+        let reply = run.acknowledgment(poll)?.json();
+        values::polled(&reply).find(|(key, later, _)| {
+            gap.value.key.as_ref() == Some(key) && later.as_u64() > Some(offset)
+        })?;
+        let write = store.accesses.iter().find(|access| {
+            access.is_change()
+                && access.key_contains(&offset.to_string())
+                && access.stores(run, send)
+        })?;
+        let read = store.while_handling(run, poll).find(|read| {
+            (read.key, read.effect, read.hash) == (write.key, Effect::Read, None)
+                && read.reply.sent < write.reply.sent
+        })?;
+        let sentence = text!(
+            "{} read key {} in {} before {}'s `{}` of value {} had arrived there. Its poll \
+             skipped offset {offset}, and returned a later one.",
+            name(read.node()),
+            key(read),
+            name(&read.request.dest),
+            name(write.node()),
+            kind(write.request),
+            gap.value.bare()
+        );
+        let evidence = Evidence::cause(EvidenceKind::InFlight, sentence)
+            .hint("end a poll at the first offset that is reserved, but not yet written.");
+        Some(evidence.steps(run.show(&[write.request, read.request])))
+    })
+}
+
+/// Whether the case's reply is wrong in the way that a read which missed `latest` would make it.
+fn shows_staleness(case: &Case<'_>, read: &Access<'_>, latest: &Access<'_>) -> bool {
+    if let Some(ledger) = &case.ledger {
+        return ledger.may_lack_adds()
+            && case.store().sum(None, ledger.end) != Some(ledger.returned);
+    }
+    case.gaps.iter().any(|gap| {
+        latest.stores(case.run, gap.write)
+            && latest.copies_of(&gap.value) > read.copies_of(&gap.value)
+    })
+}
+
 /// The last read of a key from `seq-kv` during an operation was stale.
 pub(super) fn stale_seq_kv(case: &Case<'_>) -> Option<Evidence> {
     let (run, store) = (case.run, case.store());
+    let keys =
+        || case.question.keys.iter().chain(case.values.iter().filter_map(|it| it.key.as_ref()));
     let (request, read, latest) = case.requests.iter().rev().find_map(|request| {
         let accesses: Vec<&Access<'_>> = store.while_handling(run, request).collect();
         accesses.iter().enumerate().rev().find_map(|(index, read)| {
@@ -374,7 +417,10 @@ pub(super) fn stale_seq_kv(case: &Case<'_>) -> Option<Evidence> {
                     ledger.read.index == request.index
                         && (ledger.returned == old || ledger.excess() == Some(old - new))
                 });
-            (is_last || is_returned).then_some((*request, *read, latest))
+            let is_relevant = case.question.kind.is_none()
+                || keys().any(|key| read.key_contains(key))
+                || shows_staleness(case, read, latest);
+            (is_relevant && (is_last || is_returned)).then_some((*request, *read, latest))
         })
     })?;
     let returned = match read.hash {
@@ -390,9 +436,8 @@ pub(super) fn stale_seq_kv(case: &Case<'_>) -> Option<Evidence> {
         value(latest),
         seconds(latest.reply.sent.time)
     );
-    let is_relevant = case.ledger.is_some() || !case.gaps.is_empty();
     let evidence = Evidence::cause(EvidenceKind::StaleSeqKv, sentence)
-        .only_if(is_relevant)
+        .only_if(shows_staleness(case, read, latest))
         .hint("seq-kv may do that. `glomers explain seq-kv` shows how to read the latest value.");
     Some(evidence.steps(run.show(&[latest.request, request, read.request])))
 }

@@ -9,13 +9,14 @@ use super::replies::failed_request;
 use crate::diagnosis::case::Case;
 use crate::diagnosis::evidence::{Evidence, EvidenceKind};
 use crate::diagnosis::question::Limit;
-use crate::diagnosis::recording::{Recording, Transfer};
+use crate::diagnosis::recording::{LateMessage, Recording, Transfer};
 use crate::diagnosis::step::Step;
 use crate::diagnosis::wording::{
     and, duration, error, fate, kind, message_counts, name, seconds, tally,
 };
+use crate::run::rounds::INSTANT;
 use crate::text::{count, grouped};
-use crate::trace::Position;
+use crate::trace::{HostEvent, Position};
 
 /// A node that takes this long to reply is stalled.
 const STALL: Duration = Duration::from_millis(450);
@@ -106,21 +107,20 @@ fn cycle_from<'a>(
     }
 }
 
-/// An operation failed after the network dropped a message that its node had sent in reaction.
+/// An operation failed after the network dropped its forwarded request, or a message that its node
+/// sent in the instant in which the request arrived.
 pub(super) fn blocked_by_drop(case: &Case<'_>) -> Option<Evidence> {
     let (run, failed) = (case.run, failed_request(case)?);
     let (arrival, period) = (failed.arrival()?.time, run.handling(failed));
     let reactions = run.sent_while_handling(failed).filter(|sent| sent.in_reply_to().is_none());
-    let (sent, dropped) =
-        reactions.take_while(|sent| sent.sent.time <= arrival + SLACK).find_map(|sent| {
-            let mut both = [Some(sent), run.reply_to(sent)].into_iter().flatten();
-            Some((
-                sent,
-                both.find(|message| {
-                    message.loss().is_some_and(|(at, _)| at.sequence < period.end)
-                })?,
-            ))
-        })?;
+    let reactions = reactions.take_while(|sent| sent.sent.time <= arrival + INSTANT);
+    let (sent, dropped) = run.forwards(failed).chain(reactions).find_map(|sent| {
+        let mut both = [Some(sent), run.reply_to(sent)].into_iter().flatten();
+        Some((
+            sent,
+            both.find(|message| message.loss().is_some_and(|(at, _)| at.sequence < period.end))?,
+        ))
+    })?;
     // If such operations also failed before any message was dropped, the drop explains nothing.
     let first_drop =
         run.transfers.iter().find(|sent| sent.is_internal() && sent.loss().is_some())?;
@@ -161,6 +161,23 @@ pub(super) fn blocked_by_drop(case: &Case<'_>) -> Option<Evidence> {
     Some(evidence.steps(run.show(&[failed, sent, dropped])))
 }
 
+/// The run's only fault is one late message. The replay without faults then tests that message.
+pub(super) fn only_late_message(case: &Case<'_>) -> Option<Evidence> {
+    let run = case.run;
+    let [fault] = &run.faults[..] else { return None };
+    let LateMessage { message, request, delay } = run.late_message(fault)?;
+    let has_others =
+        run.incidents.iter().any(|it| matches!(it.event, HostEvent::Killed | HostEvent::Paused));
+    let (src, dest) = (name(&message.src), name(&message.dest));
+    let subject = match request {
+        Some(request) => text!("{}'s reply to {}'s `{}`", src, dest, kind(request)),
+        None => text!("{}'s `{}` to {}", src, kind(message), dest),
+    };
+    let sentence = text!("The only fault delayed {} by {}.", subject, duration(delay));
+    (case.question.kind.is_some() && !has_others)
+        .then(|| Evidence::fact(EvidenceKind::Disruption, sentence))
+}
+
 /// A node falls silent for good, although it runs and all of its own requests have their replies.
 pub(super) fn deadlock(case: &Case<'_>) -> Option<Evidence> {
     /// One unanswered request may be a handler that forgets to reply.
@@ -177,7 +194,7 @@ pub(super) fn deadlock(case: &Case<'_>) -> Option<Evidence> {
     if later.count() < MIN_UNANSWERED
         || !has_worked && !run.faults.iter().any(|fault| fault.is_stall)
         || own().any(|sent| sent.is_request() && !has_reply(sent))
-        || run.faults.iter().any(|fault| !fault.is_stall)
+        || run.faults.iter().any(|fault| !fault.is_stall && !fault.is_late_message())
         || run.incidents_of(node, first.sequence()..u64::MAX).next().is_some()
     {
         return None;

@@ -5,7 +5,7 @@ use glomers_protocol::{ErrorCode, NodeId};
 use serde_json::Value as Json;
 
 use super::keyed;
-use crate::diagnosis::recording::{Call, Incident, Recording, Transfer};
+use crate::diagnosis::recording::{Call, Incident, LateMessage, Recording, Transfer};
 use crate::diagnosis::step::Step;
 use crate::diagnosis::values::{Body, ClientValue};
 use crate::diagnosis::wording::{self, clip, name, seconds};
@@ -34,6 +34,13 @@ impl Recording {
         reply: &Transfer,
     ) -> Vec<Step> {
         [request, reply].map(|sent| self.step(&[sent], None, Some(Text::default()))).into()
+    }
+
+    /// The step for the fault that delayed a message.
+    pub(in crate::diagnosis) fn show_late(&self, late: LateMessage<'_>) -> Step {
+        let reply = if late.request.is_some() { " reply" } else { "" };
+        let outcome = text!(",{reply} delayed by {}", wording::duration(late.delay));
+        self.step(&[late.shown()], None, Some(outcome)).into_fault()
     }
 
     /// The step for a request whose reply lacks a value.
@@ -78,6 +85,8 @@ impl Recording {
             count => text!(" (first of {} until {})", grouped(count), seconds(last.sent.time)),
         };
         let fate = match first.arrival() {
+            // The given outcome of a late message already says why it has not arrived.
+            None if outcome.is_some() && first.loss().is_none() => Text::default(),
             None => text!(", {}", wording::fate(first)),
             Some(at) if at.time.since(first.sent.time) >= SLOW && !first.is_request() => {
                 text!(", arrives at {}", seconds(at.time))

@@ -59,6 +59,29 @@ fn a_reply_that_a_follower_does_not_relay() {
 }
 
 #[test]
+fn an_outage_is_blamed_on_a_follower_only_if_it_never_relays() {
+    let cause = |relays_later: bool| {
+        let mut script = Script::new();
+        let write = json!({"type": "write", "key": 3, "value": 4});
+        let refused = script.call("n1", write.clone(), json!({"type": "error", "code": 11}));
+        for relays in [false, relays_later] {
+            let index = script.invoke("n1", write.clone());
+            script.rpc("n1", "n0", write.clone(), json!({"type": "write_ok"}));
+            if relays {
+                script.reply(index, json!({}));
+            } else {
+                script.complete(index, OperationKind::Info);
+            }
+        }
+        let mut finding = Finding::of("limit", "", [refused]);
+        finding.limit = Some("availability.longest-outage<5".to_owned());
+        script.explain(&finding).cause_kind()
+    };
+    assert_eq!(cause(false), Some(EvidenceKind::ReplyNotRelayed));
+    assert_eq!(cause(true), Some(EvidenceKind::NoRecovery));
+}
+
+#[test]
 fn a_deadlock_is_distinguished_from_a_handler_that_never_replies() {
     let cause = |pause_ms| {
         let mut script = Script::new();

@@ -120,3 +120,66 @@ fn a_read_of_an_aborted_write() {
     assert_eq!(trail.cause_kind(), Some(EvidenceKind::FailedWriteVisible));
     assert_eq!(trail.hint(), None, "the read came first, so the abort may have been clean");
 }
+
+impl Script {
+    /// Reads a key from `lin-kv` that does not exist.
+    fn miss_key(&mut self, node: &str, key: &str) {
+        let reply = json!({"type": "error", "code": 20});
+        self.rpc(node, "lin-kv", json!({"type": "read", "key": key}), reply);
+    }
+
+    fn write_key(&mut self, node: &str, key: &str, value: u64) {
+        let request = json!({"type": "write", "key": key, "value": value});
+        self.rpc(node, "lin-kv", request, json!({"type": "write_ok"}));
+    }
+}
+
+#[test]
+fn an_overwrite_during_two_sends_is_blamed_only_if_it_has_their_offset() {
+    let cause = |key, number| {
+        let mut script = Script::new();
+        let sends = [("n0", 11), ("n1", 12)].map(|(node, value)| {
+            let send = script.invoke(node, json!({"type": "send", "key": "21", "msg": value}));
+            script.miss_key(node, key);
+            send
+        });
+        for (node, send) in ["n0", "n1"].into_iter().zip(sends) {
+            script.write_key(node, key, number);
+            script.reply(send, json!({"offset": 5}));
+        }
+        script.explain(&about_key("inconsistent-offsets", &sends, "21", &[11, 12])).cause_kind()
+    };
+    assert_eq!(cause("21/next", 6), Some(EvidenceKind::BlindWrite));
+    assert_eq!(cause("15/committed", 11), None);
+}
+
+#[test]
+fn a_poll_that_overtakes_a_write_is_blamed_only_if_it_missed_that_key() {
+    let cause = |missed| {
+        let mut script = Script::new();
+        let send = script.invoke("n0", json!({"type": "send", "key": "21", "msg": 11}));
+        let poll = script.invoke("n1", json!({"type": "poll", "offsets": {"21": 5}}));
+        script.miss_key("n1", missed);
+        script.reply(poll, json!({"msgs": {"21": [[6, 12]]}}));
+        script.write_key("n0", "21/5", 11);
+        script.reply(send, json!({"offset": 5}));
+        script.explain(&about_key("lost-write", &[send, poll], "21", &[11])).cause_kind()
+    };
+    assert_eq!((cause("21/5"), cause("15/5")), (Some(EvidenceKind::InFlight), None));
+}
+
+#[test]
+fn a_stale_read_is_blamed_only_if_it_lacks_the_missing_value() {
+    let is_blamed = |stored| {
+        let mut script = Script::new();
+        let write = script.invoke("n0", json!({"type": "broadcast", "message": 77}));
+        script.write_sum("n0", "seq-kv", stored);
+        script.reply(write, json!({}));
+        let read = script.invoke("n1", json!({"type": "read"}));
+        script.read_sum("n1", "seq-kv", None);
+        script.reply(read, json!({"messages": []}));
+        let trail = script.explain(&Finding::of("lost", "", [write, read]).about(&77.into()));
+        trail.evidence().contains(&EvidenceKind::StaleSeqKv)
+    };
+    assert!(is_blamed(77) && !is_blamed(3));
+}

@@ -1,11 +1,14 @@
 //! Describes the start and end of faults for reports.
 
+use std::time::Duration;
+
 use glomers_check::{Operation, Process};
 use glomers_protocol::NodeId;
 use glomers_world::{Partition, Rule};
 
 use super::fault::Fault;
 use super::links::BadLinks;
+use super::rules::NthMessage;
 use super::{command_entry, script};
 use crate::plan::FaultScript;
 
@@ -16,6 +19,8 @@ pub(crate) enum Targets {
     /// Pairs of a sender and a receiver.
     Links(Vec<(NodeId, NodeId)>),
     Nodes(Vec<NodeId>),
+    /// One message, and its delay.
+    LateMessage(NthMessage, Duration),
 }
 
 impl Targets {
@@ -30,7 +35,10 @@ impl Targets {
         }
         let parse = |text| script::statements(&FaultScript::new(text), nodes).ok()?.pop()?.fault;
         match request.value.as_str().and_then(parse) {
-            Some(Fault::OneMessage { message, .. }) => {
+            Some(Fault::OneMessage { message, delay: Some(delay) }) => {
+                Self::LateMessage(message, delay)
+            }
+            Some(Fault::OneMessage { message, delay: None }) => {
                 Self::Links(vec![(message.src, message.dest)])
             }
             _ => Self::All,

@@ -13,10 +13,10 @@ use crate::plan::span::Span;
 /// One message of a link, identified by its position among those sent from now on.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct NthMessage {
-    pub(super) src: NodeId,
-    pub(super) dest: NodeId,
+    pub(crate) src: NodeId,
+    pub(crate) dest: NodeId,
     /// Counted from 1.
-    pub(super) position: u64,
+    pub(crate) position: u64,
 }
 
 /// Delays one message, or drops it if there is no delay.
