@@ -4,10 +4,12 @@ use glomers_lockstep::internal::stalls::{Restriction, Search, Site, Stall, Stall
 
 use super::World;
 use crate::ids::HostIndex;
+use crate::node_files::ASSERTION_FILE;
 
-/// The new calls of a [`Search::Census`], also those of a host that has exited since.
+/// The new calls of a [`Search::Census`], also those of a host that has exited since. The
+/// file of assertions is no part of the system under test, so its calls are omitted.
 pub fn take_census(world: &mut World) -> Vec<(String, u32)> {
-    std::mem::take(&mut world.programs.census)
+    world.programs.census.drain(..).filter(|(call, _)| !call.contains(ASSERTION_FILE)).collect()
 }
 
 #[doc(hidden)]
