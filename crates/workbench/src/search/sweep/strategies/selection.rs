@@ -1,6 +1,8 @@
 //! The seeds of a strategy that is a selection from the [table](crate::search::sweep::table).
 
-use crate::plan::episodes::{Episode, Episodes};
+use glomers_check::internal::CompactSort;
+
+use crate::plan::episodes::{Episode, Episodes, EventKind, Strike};
 use crate::run::nemeses::ADVERSARY;
 use crate::search::sweep::table::{EPISODES_PER_SEED, Selection};
 use crate::search::sweep::turn::{Draft, Turn};
@@ -43,13 +45,24 @@ pub(super) fn plan(turn: &Turn<'_>, selection: &Selection) -> Draft {
 
 fn episodes(turn: &Turn<'_>, selection: &Selection, index: usize) -> Vec<Episode> {
     let (Selection { first, rest }, first_pass) = (selection, selection.first_pass());
-    let Some(later) = index.checked_sub(first_pass) else {
-        let [start, end] = [index, index + 1].map(|it| (it * first.len()).div_ceil(first_pass));
-        return first[start..end].to_vec();
-    };
+    let Some(later) = index.checked_sub(first_pass) else { return of_first_pass(selection, index) };
     // Each doubling of the rank halves the probability.
     let mut random = turn.stream("episodes");
     let bound = 1 << random.below(u64::from(first.len().ilog2()) + 1);
     let new = rest.iter().skip(later * NEW_EPISODES).take(NEW_EPISODES);
     new.chain([&first[random.below(bound) as usize]]).cloned().collect()
+}
+
+/// Two seeds share the next episodes, and only the second has power failures. Those would undo a
+/// change that a kill leaves half done, so such kills go to the first.
+fn of_first_pass(selection: &Selection, index: usize) -> Vec<Episode> {
+    let (all, seeds, even) = (&selection.first, selection.first_pass(), index - index % 2);
+    let start = |seed: usize| (seed.min(seeds) * all.len()).div_ceil(seeds);
+    let is_kill_at_write = |episode: &Episode| {
+        (episode.strike, episode.event()) == (Some(Strike::Kill), EventKind::Change)
+            && episode.point.as_ref().is_some_and(|point| point.calls("write"))
+    };
+    let mut shared = all[start(even)..start(even + 2)].to_vec();
+    shared.compact_sort_by_key(|episode| !is_kill_at_write(episode));
+    shared[start(index) - start(even)..start(index + 1) - start(even)].to_vec()
 }
