@@ -40,6 +40,25 @@ def save_catch_up_later(record):
 node.save = save_catch_up_later
 raft = Raft()"#;
 
+/// A leader answers reads alone for a few ticks after each commit. A pause also stops the ticks.
+const TICKS: &str = r#"
+class Leased(Raft):
+    ticks = lease_end = 0
+    async def run_elections(self):
+        node.spawn(super().run_elections())
+        while True:
+            await asyncio.sleep(0.05)
+            self.ticks += 1
+    async def submit(self, request):
+        command, start = request["command"], self.ticks
+        has_lease = self.role == "leader" and start < self.lease_end
+        if has_lease and command["type"] == "read" and command["key"] in self.store:
+            return {"result": apply(self.store, command)}
+        reply = await super().submit(request)
+        self.lease_end = start + 7
+        return reply
+raft = Leased()"#;
+
 /// Sweeps the Python solution with a bug, and expects this text in the report.
 fn find(right: &str, wrong: &str, said: &str) -> Option<Sandbox> {
     let sandbox = can_try("python3", "--version").then(Sandbox::new)?;
@@ -49,6 +68,7 @@ fn find(right: &str, wrong: &str, said: &str) -> Option<Sandbox> {
     let options = "--strategy recovery --seeds 0..60 -x -j 1";
     let ended = sandbox.glomers(format!("sweep lin-kv {} {options}", node.display()));
     ended.expect_code(1).expect_said(&[said]);
+    assert!(!sandbox.read("run.json").contains("antithesis"), "an episode aims at an assertion");
     Some(sandbox)
 }
 
@@ -56,6 +76,12 @@ fn find(right: &str, wrong: &str, said: &str) -> Option<Sandbox> {
 #[ignore = "needs Python"]
 fn a_catch_up_that_is_acknowledged_too_early_is_found() {
     find("raft = Raft()", BACKGROUND, "is killed with the leader");
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_lease_that_outlasts_a_pause_is_found() {
+    find("raft = Raft()", TICKS, "is paused and cut off");
 }
 
 #[test]

@@ -104,6 +104,9 @@ pub(crate) enum Strike {
     /// It is late.
     Delay,
     Pause,
+    /// The leader is paused until it has a successor, and hears from clients before it does from
+    /// peers.
+    Depose,
     /// The held messages of a former leader arrive.
     OldMessages,
 }
@@ -186,7 +189,7 @@ impl EventKind {
 }
 
 impl Strike {
-    pub(crate) const ALL: [Self; 8] = [
+    pub(crate) const ALL: [Self; 9] = [
         Self::KillWithLeader,
         Self::LosePeer,
         Self::Kill,
@@ -194,6 +197,7 @@ impl Strike {
         Self::Reset,
         Self::Delay,
         Self::Pause,
+        Self::Depose,
         Self::OldMessages,
     ];
 }
@@ -293,6 +297,7 @@ impl fmt::Display for Episode {
             Some(Strike::Reset) => "loses its traffic",
             Some(Strike::Delay) => "has its traffic delayed",
             Some(Strike::Pause) => "is paused",
+            Some(Strike::Depose) => "is paused and cut off",
             Some(Strike::OldMessages) => "receives a former leader's messages",
         };
         let stall = if self.has_stall { " during a stall" } else { "" };

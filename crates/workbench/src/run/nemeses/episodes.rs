@@ -341,8 +341,9 @@ impl EpisodeRunner {
             }
             // The strike may have broken the cluster, which a takeover might repair.
             Some(Progress::Writes) if has_struck => {
-                let is_end =
-                    |it: &Step| matches!(it, Step::Return(_) | Step::Await(Progress::Calm));
+                let is_end = |it: &Step| {
+                    matches!(it, Step::Release | Step::Return(_) | Step::Await(Progress::Calm))
+                };
                 self.steps.remaining.retain(|(step, _)| is_end(step));
             }
             Some(Progress::Failure) => self.outcome().is_reached = Some(false),

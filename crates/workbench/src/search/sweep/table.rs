@@ -21,7 +21,7 @@ pub(super) const EPISODES_PER_SEED: usize = 6;
 /// Why no system has episodes in a cell.
 fn why_empty(phase: &Phase, event: EventKind, strike: Strike) -> Option<&'static str> {
     use EventKind::{Change, Log, Request, Send};
-    use Strike::{Delay, Fail, Kill, KillWithLeader, LosePeer, OldMessages, Pause, Reset};
+    use Strike::{Delay, Depose, Fail, Kill, KillWithLeader, LosePeer, OldMessages, Pause, Reset};
     Some(match (event, strike) {
         (Request | Send | Log, Fail) => "Only a change of a file can get a disk error.",
         (Change | Log, Reset | Delay) => "Only a request or a send can be lost or late.",
@@ -38,6 +38,9 @@ fn why_empty(phase: &Phase, event: EventKind, strike: Strike) -> Option<&'static
         }
         (_, KillWithLeader | LosePeer) if matches!(phase, Phase::Stop | Phase::Idle) => {
             "No write depends on a host that stops or is idle."
+        }
+        (_, Depose) if (phase, event) != (&Phase::Routine, Log) => {
+            "A leader's lease depends on no single event of its ordinary work."
         }
         _ => return None,
     })

@@ -131,6 +131,7 @@ impl Participants {
         let position = match (&episode.phase, episode.strike) {
             (Phase::Failover, _) => hosts.len(),
             (phase, _) if phase.is_recovery() => 1,
+            (_, Some(Strike::Depose)) => 0,
             (_, Some(Strike::KillWithLeader)) => 1,
             // The next entries queue up behind the stalled call of a follower.
             (Phase::Routine, Some(Strike::Fail)) if episode.has_stall => 1,
@@ -174,7 +175,8 @@ impl Participants {
             Phase::Routine => {
                 // Every host makes the routine calls, and the leader would always be the first.
                 let is_call = matches!(episode.point, Some(Point::Call(..)));
-                let count = if is_call { 1 } else { self.hosts.len() - absent.len() };
+                let is_chosen = is_call || episode.strike == Some(Strike::Depose);
+                let count = if is_chosen { 1 } else { self.hosts.len() - absent.len() };
                 let watch = Watch(self.hosts[..count].to_vec());
                 steps.extend([Remove(absent), watch, Await(Writes), Await(Writes)]);
             }
@@ -227,7 +229,7 @@ impl Participants {
     /// The strike, any takeover, and the return of all hosts.
     pub(super) fn steps_from_strike(&self, episode: &Episode) -> Vec<Step> {
         use Progress::{Calm, Failure, Task, Writes};
-        use Step::{Await, Begin, Kill, Release, Remove, Reset, Return, Sleep};
+        use Step::{Await, Begin, Cut, Kill, Release, Remove, Reset, Return, Sleep};
         let [subject, partners, spares] = self.groups();
         let (kill, reset) = (Kill(subject.clone()), Reset(subject[0].clone()));
         let takeover = [Return(subject.clone()), Return(spares.clone()), Await(Writes)];
@@ -274,6 +276,10 @@ impl Participants {
             }
             Some(Strike::Pause) => {
                 vec![Begin(Fault::Pause(subject)), Sleep(LATE), Release, Await(Task)]
+            }
+            Some(Strike::Depose) => {
+                let (cut, pause) = (Cut(subject.clone()), Begin(Fault::Pause(subject)));
+                vec![Return(spares), cut, pause, Await(Writes), Release, Sleep(WITHOUT_MAJORITY)]
             }
             Some(Strike::OldMessages) => vec![Release, Await(Writes)],
         };

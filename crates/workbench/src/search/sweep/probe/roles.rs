@@ -73,6 +73,7 @@ impl Role {
             Strike::Reset => may_cut || self.has_tcp && tolerates("reset"),
             Strike::Delay => self.is_replicated && accepts("slow"),
             Strike::Pause => tolerates("pause"),
+            Strike::Depose => self.has_spares && may_cut && accepts("pause"),
             Strike::LosePeer => self.is_replicated,
             Strike::OldMessages => self.has_spares && may_cut && accepts("slow"),
         };

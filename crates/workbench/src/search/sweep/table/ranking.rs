@@ -49,6 +49,7 @@ impl Class {
             (Self::Procedure, Strike::Fail) => (2, None),
             (Self::Socket, Strike::Reset) => (12, Some(1)),
             (Self::Protocol(_), Strike::LosePeer) => (0, None),
+            (Self::Protocol(_), Strike::Depose) => (2, None),
             (Self::Protocol(_), Strike::OldMessages) => (4, None),
             (Self::Protocol(_), Strike::Kill | Strike::KillWithLeader) => (6, Some(14)),
             (Self::Protocol(_), Strike::Reset | Strike::Delay) => (8, None),
@@ -58,8 +59,10 @@ impl Class {
 
     /// What a phase adds to these ranks. Only a host that returns has data to catch up on, and new
     /// connections.
-    fn penalty(self, phase: &Phase) -> usize {
+    fn penalty(self, phase: &Phase, strike: Strike) -> usize {
         match (phase, self) {
+            // It has no other phase.
+            _ if strike == Strike::Depose => 0,
             (Phase::Rejoin | Phase::Restart, _)
             | (Phase::Routine | Phase::Stop, Self::Data)
             | (_, Self::Procedure) => 0,
@@ -121,7 +124,7 @@ fn of_phase(
             let may_stall = !matches!(class, Class::Protocol(_)) || has_files && point.is_some();
             for strike in Strike::ALL {
                 let ((rank, stalled), offset) =
-                    (class.ranks(strike), class.penalty(phase) + 2 * turn);
+                    (class.ranks(strike), class.penalty(phase, strike) + 2 * turn);
                 ranked.push((rank + offset, episode(point, strike, false)));
                 let stalled = stalled.filter(|_| may_stall);
                 ranked.extend(stalled.map(|rank| (rank + offset, episode(point, strike, true))));

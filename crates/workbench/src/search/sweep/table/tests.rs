@@ -74,9 +74,9 @@ fn any_change_can_fail_or_be_interrupted_and_any_send_can_be_lost_or_late() {
 
 #[test]
 fn a_role_gets_only_the_strikes_that_it_promises_to_survive() {
-    use Strike::{Delay, Fail, Kill, KillWithLeader, LosePeer, OldMessages, Pause, Reset};
+    use Strike::{Delay, Depose, Fail, Kill, KillWithLeader, LosePeer, OldMessages, Pause, Reset};
     for (keys, is_durable, expected) in [
-        ("count = 3", false, &[LosePeer, Reset, Delay, Pause, OldMessages][..]),
+        ("count = 3", false, &[LosePeer, Reset, Delay, Pause, Depose, OldMessages][..]),
         ("count = 3\nfaults = ['kill']", true, &[Kill, KillWithLeader, LosePeer]),
         ("count = 3\nfaults = ['write-failure']", true, &[]),
         ("count = 1", true, &[Kill, Fail, Reset, Pause]),
