@@ -3,7 +3,7 @@
 //! Parts claim rows in the order of their importance, and are then printed in reading order. Rows
 //! are always counted at 80 columns, so a terminal of any size and a pipe get the same words.
 
-use glomers_check::{Finding, RemarkKind};
+use glomers_check::{Finding, FindingKind, RemarkKind};
 use glomers_protocol::{NodeId, text};
 use glomers_workbench::diagnosis::EvidenceKind;
 use glomers_workbench::diagnosis::trail::{Step, Trail};
@@ -109,10 +109,14 @@ fn has_test(report: &Report) -> bool {
     report.conclusion.facts.policy == Policy::Test
 }
 
-/// The count of unanswered requests. Unlike a warning, it never gives way to other parts.
+/// The count of unanswered requests. Unlike a warning, it gives way only to the death of a node,
+/// which explains it.
 fn timeouts(report: &Report) -> Option<String> {
+    use FindingKind::{NeverWaits, NodeExited, NodeKilled};
+    let mut kinds = report.conclusion.findings.iter().filter_map(Finding::kind);
+    let has_dead_node = kinds.any(|kind| matches!(kind, NeverWaits | NodeExited | NodeKilled));
     let counts = &report.conclusion.counts;
-    (counts.timed_out > 0 && !has_test(report)).then(|| {
+    (counts.timed_out > 0 && !has_dead_node && !has_test(report)).then(|| {
         let all = text::count(counts.invoked, "operation");
         format!("{} of {all} got no usable reply in time.", text::grouped(counts.timed_out))
     })
