@@ -28,7 +28,7 @@ pub(super) enum Reason {
     /// It is for another kind of system, or was not selected. Only the results list it.
     #[error("{0}")]
     Irrelevant(&'static str),
-    /// An option, the platform or the probe's result stands in its way.
+    /// An option, the platform or the probe's result rules it out.
     #[error("{0}")]
     Obstacle(String),
 }
