@@ -113,7 +113,8 @@ fn has_test(report: &Report) -> bool {
 /// which explains it.
 fn timeouts(report: &Report) -> Option<String> {
     use FindingKind::{NeverWaits, NodeExited, NodeKilled};
-    let mut kinds = report.conclusion.findings.iter().filter_map(Finding::kind);
+    let findings = report.conclusion.headline.iter().chain(&report.conclusion.findings);
+    let mut kinds = findings.filter_map(Finding::kind);
     let has_dead_node = kinds.any(|kind| matches!(kind, NeverWaits | NodeExited | NodeKilled));
     let counts = &report.conclusion.counts;
     (counts.timed_out > 0 && !has_dead_node && !has_test(report)).then(|| {
