@@ -7,7 +7,7 @@ pub(crate) mod server;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
-use std::os::unix::process::ExitStatusExt;
+use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -159,7 +159,10 @@ impl Sandbox {
     /// `glomers` with a space-separated command line. All of its descendants carry this sandbox's
     /// mark.
     pub(crate) fn command(&self, line: impl AsRef<str>) -> Command {
-        self.workbench(workbench_program(), line)
+        let mut command = self.workbench(workbench_program(), line);
+        // Reports quote this name, and a long path would leave less room on their screen.
+        command.arg0("glomers");
+        command
     }
 
     /// Like `command`, for another program with the command line of `glomers`.
