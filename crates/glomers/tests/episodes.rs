@@ -30,6 +30,18 @@ fn a_start_is_interrupted() {
 }
 
 #[test]
+fn no_fault_is_aimed_at_a_pseudo_file() {
+    let Some(sandbox) = project() else { return };
+    let [without, with] = ["", "writes-pseudo-files"].map(|traits| {
+        describe(&sandbox, traits, "", CLIENT);
+        let ended = sweep(&sandbox, &format!("{LIGHT} --seeds 0..1 --format json"));
+        let results: Value = ended.expect_code(0).stdout.parse().expect("it is JSON");
+        results["recoveries"]["points"]["known"].as_u64().expect("the sweep has points")
+    });
+    assert_eq!(without, with);
+}
+
+#[test]
 fn a_clean_stop_is_interrupted() {
     finds("compacts-at-stop compacts-in-place", "", "crashes", &["deploy db"]);
 }

@@ -75,6 +75,10 @@ static void recover(void) {
         int file = open("pid", O_RDWR | O_CREAT, 0644);
         if (read(file, line, sizeof line) < 0 || dprintf(file, "%d\n", getpid()) < 0) exit(1);
     }
+    if (has("writes-pseudo-files")) {
+        if (write(open("/proc/self/coredump_filter", O_WRONLY), "0x33", 4) < 0) exit(1);
+        if (write(open("/dev/null", O_WRONLY), "starting", 8) < 0) exit(1);
+    }
     if (has("leaves-lock") && mkdir("lock", 0755) != 0) exit(1);
     if (has("truncates")) close(creat("journal", 0644));
     if (has("removes")) unlink("journal");

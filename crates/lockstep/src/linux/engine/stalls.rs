@@ -138,10 +138,12 @@ pub(super) fn on_call(tree: &mut Tree, request: &Request) -> Option<Action> {
     if request.number() == libc::SYS_read && request.int(0) == libc::STDIN_FILENO {
         tree.stalls.reader = Some(id);
     }
-    let point = calls::point_of(request)?;
+    let (point, is_on_pseudo_file) = calls::point_of(request)?;
     let hit = tree.stalls.arms.count(&point);
     tree.stalls.sampler.observe_call(&point, hit, calls::is_log(tree, request));
-    tree.stalls.observe_change(&point, hit, tree.clock.now_ns);
+    if !is_on_pseudo_file {
+        tree.stalls.observe_change(&point, hit, tree.clock.now_ns);
+    }
     let arm = take_arm(tree, &point, hit)?;
     let location = format!("before {point} {}", locate(tree, id, request.position()));
     hold(tree, id, arm, location, None);

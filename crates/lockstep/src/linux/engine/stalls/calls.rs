@@ -20,9 +20,13 @@ static CALLS: LazyLock<BTreeMap<i64, bool>> = LazyLock::new(|| {
     with_descriptor.chain(numbers(OTHER_CALLS).map(|number| (number, false))).collect()
 });
 
-pub(super) fn point_of(call: &Call) -> Option<Point> {
+/// The prefixes of the files that store nothing. A JVM writes to one at every start.
+const PSEUDO_FILES: [&str; 3] = ["/proc/", "/sys/", "/dev/null"];
+
+/// The point of a call, and whether the call is on a pseudo-file.
+pub(super) fn point_of(call: &Call) -> Option<(Point, bool)> {
     const CHANGES: i32 = libc::O_CREAT | libc::O_TRUNC;
-    let point = |file: &str| Some(Point::call(call.name(), file));
+    let point = |file: &str| Some((Point::call(call.name(), file), false));
     match (*CALLS.get(&call.number())?, call.name(), call.int(0)) {
         (_, "open", _) if !call.has_flag(1, CHANGES) => None,
         (_, "openat", _) if !call.has_flag(2, CHANGES) => None,
@@ -32,7 +36,10 @@ pub(super) fn point_of(call: &Call) -> Option<Point> {
         (true, _, descriptor) => {
             let path = procfs::file_path(call.tid(), descriptor).ok()?;
             match String::from_utf8_lossy(&path).rsplit_once('/') {
-                Some((_, name)) => point(if name.is_empty() { "*" } else { name }),
+                Some((_, name)) => Some((
+                    Point::call(call.name(), if name.is_empty() { "*" } else { name }),
+                    PSEUDO_FILES.iter().any(|prefix| path.starts_with(prefix.as_bytes())),
+                )),
                 // Pipes and eventfds only wake other threads.
                 None => point("socket").filter(|_| path.starts_with(b"socket:")),
             }
