@@ -169,7 +169,8 @@ impl EpisodeRunner {
     pub(super) fn aim(&self) -> Option<Aim> {
         let wanted = match self.awaited() {
             _ if self.is_silent => Wanted::Nothing,
-            Some(Progress::Backlog(_)) => Wanted::Backlog,
+            // Until the hosts serve again, a high rate would only add failed operations.
+            Some(Progress::Backlog(_)) if !self.served.is_empty() => Wanted::Backlog,
             _ => return None,
         };
         let present = self.participants.hosts.iter().find(|host| !self.is_away(host));

@@ -59,11 +59,15 @@ pub static STRATEGIES: &[Strategy] = &[
 pub(super) const OVERLAP: &str = "overlap";
 
 impl Strategy {
-    /// Its weight for this system. With a table, one round of all strategies tries each cell once.
+    /// Its weight for this system. The selections from a table end their first passes together.
     pub(super) fn weight_in(&self, setup: &Setup) -> usize {
         const FAVOR: usize = 3;
+        // Episodes find most of the published bugs of servers.
+        let passes = if setup.base.host_kind().has_servers() { 2 } else { 1 };
         match setup.table.selection(self.name) {
-            Some(selection) => selection.first_pass() + usize::from(self.name != RECOVERY),
+            Some(selection) => {
+                passes * (selection.first_pass() + usize::from(self.name != RECOVERY))
+            }
             None if (self.is_favored)(setup) => self.weight * FAVOR,
             None => self.weight,
         }
