@@ -128,9 +128,10 @@ fn diagnose(records: &mut dyn Iterator<Item = Record>, question: &Question) -> T
         story.faults = faults::steps(&run, faults, &scope.period, &cause);
     }
     story.states = question.kind.and_then(|_| story::states::describe(&run, &scope));
+    let suspect = evidence.iter().find_map(|found| found.suspect.clone());
     let trail = Trail::new(case.subject(), evidence, story)
         .with_losses(losses)
-        .or_suspect(|| experiment::suspect(&case));
+        .or_suspect(|| experiment::suspect(&case).or(suspect));
     if run.is_opaque() { trail.of_servers(Excerpt::new(&case, &scope)) } else { trail }
 }
 

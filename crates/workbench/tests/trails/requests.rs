@@ -26,17 +26,25 @@ impl Waiting {
         std::future::pending().await
     }
 
+    async fn forward(&self, request: Generate) -> Result<GenerateOk, RpcError> {
+        self.node.rpc("n0", request).timeout(Duration::from_secs(60)).await
+    }
+
     async fn next(&self, _: NodeId, _: Next) {}
 }
 
 #[test]
-fn a_node_that_waits_forever_for_a_dropped_message() {
+fn a_dropped_message_is_the_cause_only_if_it_forwards_the_request() {
     let mut plan = plan("unique-ids");
     plan.availability = AvailabilityGoal::Total;
     let script = "at 0.5s for 5s cut n1 from n0\nat 1s client 1 generate nil\n";
     let start = |node| Router::new(Waiting { node }).on(Waiting::generate).on_notice(Waiting::next);
     let outcome = run_plan(&plan, script, start);
-    insta::assert_snapshot!(explained(&outcome, EvidenceKind::BlockedByDrop));
+    insta::assert_snapshot!(explained(&outcome, None));
+    let outcome =
+        run_plan(&plan, script, |node| Router::new(Waiting { node }).on(Waiting::forward));
+    let trail = explained(&outcome, EvidenceKind::BlockedByDrop);
+    assert!(trail.contains("Its `generate` to n0 was dropped by the partition."), "{trail}");
 }
 
 /// Generates ids from a counter in `lin-kv`, which it reads and then writes.

@@ -10,8 +10,6 @@ use crate::diagnosis::recording::{Incident, Transfer};
 use crate::diagnosis::wording::{duration, fate, kind, name};
 use crate::trace::HostEvent;
 
-/// How long a process may take to exit after a fatal message.
-const EXIT_DELAY: Duration = Duration::from_millis(100);
 /// The longest plausible timeout of a request.
 const MAX_TIMEOUT: Duration = Duration::from_secs(11);
 /// Words with which a program's last output reports a timeout.
@@ -24,7 +22,7 @@ fn exit<'a>(case: &Case<'a>) -> Option<&'a Incident> {
     exit.filter(|_| case.question.is_one_of(&[FindingKind::NodeExited]))
 }
 
-/// The node exited on the first reply that it received to a message without `msg_id`.
+/// The node's last output names a reply that it received to a message without `msg_id`.
 pub(super) fn unexpected_reply(case: &Case<'_>) -> Option<Evidence> {
     let (run, exit) = (case.run, exit(case)?);
     let earlier = run.sent_in(0..exit.at.sequence);
@@ -40,11 +38,11 @@ pub(super) fn unexpected_reply(case: &Case<'_>) -> Option<Evidence> {
         };
         Some((earlier[..reply.index].iter().rfind(is_original)?, reply))
     })?;
-    if original.msg_id().is_some() || exit.at.time.since(reply.arrival()?.time) > EXIT_DELAY {
+    if original.msg_id().is_some() || !case.question.sentence.contains(reply.kind()?) {
         return None;
     }
     let sentence = text!(
-        "Just before it exited, {} received `{}` from {}: a reply to a `{}` that had no `msg_id`.",
+        "Before it exited, {} received `{}` from {}: a reply to a `{}` that had no `msg_id`.",
         name(&exit.node),
         kind(reply),
         name(&reply.src),

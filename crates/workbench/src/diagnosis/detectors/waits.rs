@@ -65,7 +65,7 @@ pub(super) fn wait_cycle(case: &Case<'_>) -> Option<Evidence> {
     let subject = if cycle.len() == 1 { "It" } else { "They" };
     let sentence = text!("{}. {subject} answered no request {}.", Text::join(waits, ", "), silence);
     let is_relevant = resumed.is_none()
-        || failed_request(case).is_some()
+        || failed_request(case).is_some_and(|failed| cycle.iter().any(|it| it.src == failed.dest))
         || matches!(case.question.limit, Some(Limit::Latency(_)));
     let evidence = Evidence::cause(EvidenceKind::WaitCycle, sentence)
         .only_if(is_relevant && case.question.kind != Some(FindingKind::NodeExited))
@@ -107,8 +107,8 @@ fn cycle_from<'a>(
     }
 }
 
-/// An operation failed after the network dropped its forwarded request, or a message that its node
-/// sent in the instant in which the request arrived.
+/// An operation failed because the network dropped its forwarded request. Any other message that
+/// its node sent at once is only a suspect, which a replay then delivers.
 pub(super) fn blocked_by_drop(case: &Case<'_>) -> Option<Evidence> {
     let (run, failed) = (case.run, failed_request(case)?);
     let (arrival, period) = (failed.arrival()?.time, run.handling(failed));
@@ -156,6 +156,7 @@ pub(super) fn blocked_by_drop(case: &Case<'_>) -> Option<Evidence> {
     );
     let hangs = run.reply_to(failed).is_none() && retries.is_empty() && sent.is_request();
     let evidence = Evidence::cause(EvidenceKind::BlockedByDrop, sentence)
+        .only_if(run.forwards(failed).any(|forward| forward.index == sent.index))
         .hint_if(hangs, "a request can be lost. Give it a timeout, and retry it.")
         .suspect(dropped, None);
     Some(evidence.steps(run.show(&[failed, sent, dropped])))

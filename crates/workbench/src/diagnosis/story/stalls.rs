@@ -1,7 +1,5 @@
 //! What a node received while one of its threads was stalled.
 
-use std::time::Duration;
-
 use glomers_check::{FindingKind, text};
 
 use crate::diagnosis::case::Case;
@@ -14,9 +12,6 @@ use crate::trace::HostEvent;
 
 /// With more stalls than a shrunk run has, it is not known which of them matters.
 const MAX_STALLS: usize = 2;
-/// A shrunk run may need some more to keep its timing. One of them stands out if the failure shows
-/// during it.
-const MAX_STALLS_FOR_TIMING: usize = 8;
 const MAX_OVERTAKERS: usize = 3;
 
 /// Adds the facts about the stalls of a run. They lead its report only if they are few.
@@ -52,9 +47,10 @@ fn describe(case: &Case<'_>) -> Option<Evidence> {
     if stalls.len() <= MAX_STALLS {
         return stalls.iter().rev().find_map(|stall| overtakers(run, stall));
     }
-    let suspect = stalls.iter().rfind(|stall| shows_failure(case, stall));
-    if let Some(stall) = suspect.filter(|_| stalls.len() <= MAX_STALLS_FOR_TIMING)
-        && let Some(evidence) = overtakers(run, stall)
+    // A shrunk run may need stalls of other nodes to keep its timing.
+    let own = Vec::from_iter(stalls.iter().filter(|stall| is_of_failed_node(case, stall)));
+    if own.len() <= MAX_STALLS
+        && let Some(evidence) = own.iter().rev().find_map(|stall| overtakers(run, stall))
     {
         return Some(evidence);
     }
@@ -64,22 +60,10 @@ fn describe(case: &Case<'_>) -> Option<Evidence> {
     Some(Evidence::fact(EvidenceKind::Disruption, sentence))
 }
 
-/// Whether the stalled node crashes or receives the failure's last request during a stall.
-fn shows_failure(case: &Case<'_>, stall: &Fault) -> bool {
-    /// A runtime first stops its other threads, and prints their stacks.
-    const TIME_TO_EXIT: Duration = Duration::from_millis(100);
+/// Whether the stalled node later exits, or violates an assertion or the protocol.
+fn is_of_failed_node(case: &Case<'_>, stall: &Fault) -> bool {
     let Targets::Nodes(nodes) = &stall.targets else { return false };
-    match (case.error(), case.last_request()) {
-        (Some(error), _) => {
-            let is_recent = stall.ended.is_none_or(|end| error.at.time < end.time + TIME_TO_EXIT);
-            nodes.contains(&error.node) && stall.began < error.at && is_recent
-        }
-        (None, Some(request)) => {
-            nodes.contains(&request.dest)
-                && request.arrival().is_some_and(|at| stall.is_active_at(at))
-        }
-        (None, None) => false,
-    }
+    case.error().is_some_and(|error| nodes.contains(&error.node) && stall.began < error.at)
 }
 
 fn overtakers(run: &Recording, stall: &Fault) -> Option<Evidence> {

@@ -99,26 +99,21 @@ fn a_deadlock_is_distinguished_from_a_handler_that_never_replies() {
     assert_eq!(cause(300), Some(EvidenceKind::PeerNeverReplies));
 }
 
-fn exit_of_n0(script: Script) -> Option<EvidenceKind> {
-    exit_of_n0_with_output(script, "")
-}
-
-fn exit_of_n0_with_output(mut script: Script, output: &str) -> Option<EvidenceKind> {
+fn exit_of_n0(mut script: Script, output: &str) -> Option<EvidenceKind> {
     script.push(Entry::ProcessExited { host: "n0".into(), status: "exited with status 1".into() });
     script.explain(&Finding::of("node-exited", output, []).of_node("n0")).cause_kind()
 }
 
 #[test]
 fn an_exit_on_a_reply_to_a_message_without_an_id() {
-    let cause = |pause_ms| {
+    let cause = |output| {
         let mut script = Script::new();
         script.pass("n0", "n1", &json!({"type": "gossip"}));
         script.pass("n1", "n0", &json!({"type": "gossip_ok", "in_reply_to": 0}));
-        script.wait(pause_ms);
-        exit_of_n0(script)
+        exit_of_n0(script, output)
     };
-    assert_eq!(cause(0), Some(EvidenceKind::UnexpectedReply));
-    assert_eq!(cause(2_000), None, "the node survived the reply");
+    assert_eq!(cause("No handler for gossip_ok"), Some(EvidenceKind::UnexpectedReply));
+    assert_eq!(cause("concurrent map writes"), None);
 }
 
 #[test]
@@ -129,7 +124,7 @@ fn a_dropped_heartbeat_explains_an_exit_only_if_the_output_reports_a_timeout() {
             script.lose("n0", "n1", &json!({"type": "heartbeat", "msg_id": msg_id}));
             script.wait(98);
         }
-        exit_of_n0_with_output(script, output)
+        exit_of_n0(script, output)
     };
     assert_eq!(cause("Error: RPC request Timed Out"), Some(EvidenceKind::UncaughtTimeout));
     assert_eq!(cause("panic: index out of range [-1]"), None);
