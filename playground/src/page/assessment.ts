@@ -17,7 +17,8 @@ export type Assessment = { remarks: Node[]; isNewlySolved?: boolean };
 const paragraph = (...content: (Node | string)[]) => make("p", {}, ...content);
 
 /** Assesses the result of the draft's commands, and records it if it solves a challenge. */
-export function assess(workspace: Workspace, lines: string[], { line, status, runs }: Result): Assessment {
+export function assess(workspace: Workspace, lines: string[], result: Result): Assessment {
+  const { line, status, runs, inconclusive } = result;
   const { exercise } = workspace;
   const { challenge, name, original, draft } = exercise;
   if (!challenge) {
@@ -39,7 +40,10 @@ export function assess(workspace: Workspace, lines: string[], { line, status, ru
     showTask(exercise);
     showCourse(exercise);
     const show = button("Show the result", () => revealView("task"));
-    return { remarks: [paragraph(`This run solves challenge ${challenge.number}. `, show)], isNewlySolved };
+    const skipped = challenge.search.filter(({ command }) => inconclusive.some((it) => it.startsWith(command)));
+    const conditions = [...new Set(skipped.map(({ condition }) => condition))].join(" and ");
+    const note = conditions && `Some runs with ${conditions} were inconclusive. `;
+    return { remarks: [paragraph(`This run solves challenge ${challenge.number}. `, note, show)], isNewlySolved };
   }
   // The list of manual faults has its own explanation.
   if (manualFaults(draft, builtins).length > 0) return { remarks: [] };

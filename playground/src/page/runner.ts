@@ -17,7 +17,12 @@ export type Result = {
   milliseconds: number;
   /** The new runs that have a report, at most one per line. */
   runs: Run[];
+  /** The lines of the search that had no verdict. */
+  inconclusive: string[];
 };
+
+/** The exit status of a command without a verdict. */
+const UNKNOWN = 2;
 
 export class Runner {
   readonly #workbench: Workbench;
@@ -38,17 +43,21 @@ export class Runner {
     this.#setJob(null);
   }
 
-  /** Runs the lines in order until one fails. Returns null if the job was stopped, or replaced by another one. */
-  async run(lines: string[], sources: Files): Promise<Result | null> {
+  /**
+   * Runs the lines and then those of a challenge's search, until one fails. A search without a verdict has not failed.
+   * Returns null if the job was stopped, or replaced by another one.
+   */
+  async run(lines: string[], sources: Files, search: string[] = []): Promise<Result | null> {
     this.stop();
     const job = {};
     this.#setJob(job);
-    const result: Result = { line: "", status: 0, answer: "", milliseconds: 0, runs: [] };
+    const result: Result = { line: "", status: 0, answer: "", milliseconds: 0, runs: [], inconclusive: [] };
     try {
       const files = await runnable(sources);
-      for (const line of lines) {
+      for (const line of [...lines, ...search]) {
         if (this.#job !== job || result.status !== 0) break;
         await this.#runLine(line, files, result);
+        if (search.includes(line)) skipIfInconclusive(result);
       }
       return this.#job === job ? result : null;
     } catch (error) {
@@ -95,6 +104,13 @@ export class Runner {
     part("run").classList.toggle("stop", this.isRunning);
     setProgress(job && "Starting");
   }
+}
+
+function skipIfInconclusive(result: Result): void {
+  if (result.status !== UNKNOWN) return;
+  result.status = 0;
+  result.inconclusive.push(result.line);
+  result.runs = result.runs.filter((run) => run.line !== result.line);
 }
 
 /**

@@ -52,7 +52,7 @@ export class Session {
     const lines = commandsIn(this.#workspace.draft.commands);
     if (lines.length === 0) return setStatus("Enter a command first, or press “Start over” to restore the default.");
     const { challenge } = this.#workspace.exercise;
-    const result = await this.#execute([...lines, ...(challenge ? searchAfter(challenge, lines) : [])]);
+    const result = await this.#execute(lines, {}, challenge ? searchAfter(challenge, lines) : []);
     if (!result) return;
     // A search that passes has no run to show.
     if (result.status === 0) result.line = lines.at(-1) ?? result.line;
@@ -91,7 +91,7 @@ export class Session {
   }
 
   /** Runs commands, and shows their verdict and the program's mistakes. Returns null if there is no result to show. */
-  async #execute(lines: string[], extraFiles = {}): Promise<Result | null> {
+  async #execute(lines: string[], extraFiles = {}, search: string[] = []): Promise<Result | null> {
     const { draft } = this.#workspace;
     this.#suggest(null);
     this.#workspace.markMistakes([]);
@@ -99,7 +99,7 @@ export class Session {
     setOutdated(true);
     setStatus("Running…");
     try {
-      const result = await this.#runner.run(lines, { ...draft.files, ...extraFiles });
+      const result = await this.#runner.run(lines, { ...draft.files, ...extraFiles }, search);
       if (!result) return null;
       this.#ran = draft;
       setStatus(statusOf(result));
