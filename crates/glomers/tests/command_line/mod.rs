@@ -215,7 +215,7 @@ fn an_invalid_run_suggests_commands_that_work() {
     let ended = sandbox.glomers(hostile("wrong-echo", ""));
     ended.expect_code(1).expect_said(&["client 0 → n0", "report.html"]);
     let commands =
-        ended.stdout.lines().filter_map(|line| line.strip_prefix("  ")?.split_once("/glomers "));
+        ended.stdout.lines().filter_map(|line| line.strip_prefix("  ")?.split_once("  glomers "));
     let commands: Vec<&str> = commands.map(|(_, words)| words).collect();
     assert!(!commands.is_empty(), "{}", ended.stdout);
     for command in commands {
