@@ -20,10 +20,11 @@ class Client(http.client.HTTPConnection):
 
     def call(self, method: str, **request: Any) -> Any:
         self.request("POST", f"/v3/kv/{method}", json.dumps(request))
-        response = json.load(self.getresponse())
-        if "error" in response:
-            raise RuntimeError(response["error"])
-        return response
+        response = self.getresponse()
+        content = json.load(response)
+        if response.status != http.client.OK:
+            raise RuntimeError(content["message"])
+        return content
 
     def read(self, op: Body) -> Body:
         response = self.call("range", key=encode(op["key"]), serializable="--serializable" in sys.argv)
