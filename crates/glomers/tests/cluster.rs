@@ -249,6 +249,30 @@ fn a_python_client_reconnects_after_an_exception_and_gets_its_arguments() {
 }
 
 #[test]
+#[ignore = "needs Python"]
+fn a_seed_whose_faults_may_have_prevented_every_write_is_inconclusive() {
+    let Some(sandbox) = project().filter(|_| is_installed("python3", "--version")) else { return };
+    let client = "from glomers_client import Failed, serve
+class Client:
+    def add(self, op): raise Failed(11)
+    def read(self, op): return {'value': []}
+serve(Client)";
+    sandbox
+        .write("project/glomers_client.py", include_str!("../projects/python/glomers_client.py"));
+    sandbox.write("project/client.py", client);
+    sandbox.write("faults.txt", "at 1s for 1s pause n0");
+    write_cluster(&sandbox, &format!("{SET}[client]\nrun = 'python3 {{here}}/client.py'"));
+    let is_inconclusive = |faults| {
+        let line = format!("sweep --cluster project/set.toml {SHORT} --rate 40 --seeds 0..1");
+        let ended = sandbox.glomers(format!("{line} --strategy random {faults}"));
+        ended.expect_code(2).expect_said(&["No `add` succeeded"]);
+        ended.stdout.contains("(1 inconclusive)")
+    };
+    assert!(is_inconclusive("--nemesis-script faults.txt"));
+    assert!(!is_inconclusive("--nemesis none"));
+}
+
+#[test]
 fn a_sweep_gives_up_on_a_cluster_that_never_starts() {
     let Some(sandbox) = project() else { return };
     write_cluster(&sandbox, &format!("[server.a]\nrun = 'false'\nready.port = 1\n{CLIENT}"));

@@ -31,8 +31,8 @@ impl Sufficiency {
         let Results { validity, counts, attempts, facts, .. } = results;
         // Without a fault, correct nodes reply from the first operation on.
         let has_faults = !facts.account.faults.is_empty();
-        let findings = || results.findings.iter().chain(&results.doubts);
-        let headline = findings().next().and_then(Finding::kind);
+        let headline =
+            results.findings.iter().chain(&results.doubts).next().and_then(Finding::kind);
         let failure = match validity {
             Validity::Invalid => Some(&results.failure),
             _ => results.excused.as_ref(),
@@ -52,9 +52,11 @@ impl Sufficiency {
                     || (has_faults && headline == Some(FindingKind::MostlyRefused))
             }
         };
+        // Further doubts don't matter: without that function, a checker may have nothing to check.
         let is_starved = has_faults
-            && headline.is_some()
-            && findings().all(|finding| finding.is(FindingKind::Stats))
+            && headline == Some(FindingKind::Stats)
+            && results.excused.is_none()
+            && results.findings.iter().all(|finding| finding.is(FindingKind::Stats))
             && (*validity == Validity::Unknown || may_be_bad_luck(attempts));
         match (is_too_short, is_starved) {
             (true, _) => Self::TooFewOperations,
