@@ -264,7 +264,6 @@ impl Screen {
                 calls.map(|call| (time(call.time_ns()), call.to_string())).collect()
             }
         };
-        let indent = |label: &str| " ".repeat(wrap::width(label));
         // Several operations without a message between nodes are evidence, not a story.
         let is_operation = |step: &&Step| step.hosts.iter().any(NodeId::is_client);
         let are_operations =
@@ -286,14 +285,21 @@ impl Screen {
                     let has_heading = are_operations && lines.len() > 1 && needed < self.rows;
                     self.rows -= usize::from(has_heading);
                     let heading = if has_heading { "The operations that show it:\n" } else { "" };
-                    let line = |(label, words): &(String, String)| {
-                        self.clipped(&text::escape(words), label, &indent(label), rows)
-                    };
-                    return heading.to_owned() + &lines.iter().map(line).collect::<String>();
+                    return heading.to_owned() + &self.step_rows(&lines);
                 }
             }
         }
         String::new()
+    }
+
+    /// Every step gets one row, and the first long ones get the rows that remain.
+    fn step_rows(&mut self, lines: &[(String, String)]) -> String {
+        let mut text = String::new();
+        for (index, (label, words)) in lines.iter().enumerate() {
+            let rows = self.rows.saturating_sub(lines.len() - index - 1).min(STEP_ROWS);
+            text += &self.clipped(&text::escape(words), label, &indent(label), rows);
+        }
+        text
     }
 
     /// The notes that fit, and how many don't. Only the first one is ever shortened.
@@ -336,6 +342,10 @@ fn step_lines(steps: &[&Step]) -> Vec<(String, String)> {
         }
     };
     steps.iter().map(line).collect()
+}
+
+fn indent(label: &str) -> String {
+    " ".repeat(wrap::width(label))
 }
 
 fn time(time_ns: u64) -> String {
