@@ -53,6 +53,7 @@ const DETECTORS: &[&[Detector]] = &[
         counters::unbalanced_writes,
         services::stale_seq_kv,
         counters::cached_read,
+        counters::overtaken_reply,
     ],
     &[delivery::forwarded_twice, delivery::received_twice, counters::counted_twice],
     &[counters::merged_by_maximum],
@@ -72,7 +73,7 @@ const DETECTORS: &[&[Detector]] = &[
         counters::dropped_adds,
     ],
     &[results::duplicate_id],
-    &[updates::concurrent_updates],
+    &[updates::concurrent_updates, updates::interleaved_writes],
     &[
         replies::misaddressed,
         replies::not_relayed,

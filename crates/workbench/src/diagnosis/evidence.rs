@@ -107,6 +107,8 @@ pub enum EvidenceKind {
     Takeovers,
     /// A node stopped replying, although it waited for no other host.
     Deadlock,
+    /// A service applied the writes of two transactions in opposite orders for two keys.
+    InterleavedWrites,
 }
 
 /// A statement about the nodes' messages on which a trail relies. Periods are ranges of sequence

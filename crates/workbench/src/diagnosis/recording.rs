@@ -205,9 +205,11 @@ impl Recording {
         self.sent_while_handling(request).filter(move |sent| {
             let copy = sent.json();
             let is_bare = payload(&original).next().is_none();
+            let (is_same_type, is_to_node) =
+                (sent.kind() == request.kind(), sent.is_between_nodes());
             sent.in_reply_to().is_none()
                 && payload(&original).all(|(name, value)| copy.get(name) == Some(value))
-                && (sent.kind() == request.kind() || (!is_bare && sent.is_between_nodes()))
+                && if is_bare { is_same_type && is_to_node } else { is_same_type || is_to_node }
         })
     }
 

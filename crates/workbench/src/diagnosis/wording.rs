@@ -12,6 +12,7 @@ use rustc_hash::FxHashMap;
 use serde_json::Value as Json;
 
 use super::recording::{Incident, Transfer};
+use super::store::Access;
 use crate::text::grouped;
 use crate::trace::HostEvent;
 
@@ -63,6 +64,11 @@ pub(super) fn kind(message: &Transfer) -> String {
 /// The beginning of a JSON value.
 pub(super) fn json(value: &Json) -> Piece {
     Piece::Value { value: clip(&value.to_string(), WORD_CHARS) }
+}
+
+/// The key of a request to a service.
+pub(super) fn key(access: &Access<'_>) -> Piece {
+    json(&access.request.field("key").unwrap_or_default())
 }
 
 /// The beginning of a text, escaped.

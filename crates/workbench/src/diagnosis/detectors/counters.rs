@@ -12,8 +12,10 @@ use crate::diagnosis::case::{Add, Case, Ledger};
 use crate::diagnosis::evidence::{Evidence, EvidenceKind};
 use crate::diagnosis::reach::Reach;
 use crate::diagnosis::recording::{Incident, Transfer};
-use crate::diagnosis::store::Access;
-use crate::diagnosis::wording::{and, common_fate, crashed, kind, message_counts, name, seconds};
+use crate::diagnosis::store::{Access, Effect};
+use crate::diagnosis::wording::{
+    and, common_fate, crashed, key, kind, message_counts, name, seconds,
+};
 use crate::run::rounds::REACTION;
 use crate::text::count;
 
@@ -90,6 +92,35 @@ pub(super) fn cached_read(case: &Case<'_>) -> Option<Evidence> {
     })?;
     let evidence = Evidence::cause(EvidenceKind::CachedRead, sentence);
     run.is_local(ledger.read).then(|| evidence.steps(run.show(&[last.request, ledger.read])))
+}
+
+/// The services had the right sum, and the read lacks exactly the number in an overtaken reply.
+pub(super) fn overtaken_reply(case: &Case<'_>) -> Option<Evidence> {
+    let (run, store, ledger) = (case.run, case.store(), case.ledger.as_ref()?);
+    let excess =
+        ledger.excess().filter(|_| store.sum(None, ledger.end) == Some(ledger.sum(None)))?;
+    let reads = || store.while_handling(run, ledger.read).filter(|it| it.effect == Effect::Read);
+    let (late, other) = reads().filter(|it| it.number == Some(-excess)).find_map(|late| {
+        let deadline = late.reply.arrival().map_or(ledger.end, |at| at.sequence.min(ledger.end));
+        let has_overtaken = |other: &&Access<'_>| {
+            other.key != late.key
+                && other.request.sent > late.request.sent
+                && other.reply.arrives_before(deadline)
+        };
+        Some((late, reads().find(has_overtaken)?))
+    })?;
+    let sentence = text!(
+        "The read is {}, which is exactly the value of key {} in {}. {} requested it before key \
+         {}, whose reply arrived first.",
+        error(excess),
+        key(late),
+        name(&late.request.dest),
+        name(ledger.reader()),
+        key(other)
+    );
+    let evidence = Evidence::cause(EvidenceKind::Reordered, sentence)
+        .hint("replies can arrive in any order. Wait for all of them.");
+    Some(evidence.steps(run.show(&[ledger.read, late.request, other.request])))
 }
 
 /// The extra copies of messages that the reader received add up to the error.

@@ -10,13 +10,9 @@ use crate::diagnosis::evidence::{Evidence, EvidenceKind};
 use crate::diagnosis::recording::{Incident, Transfer};
 use crate::diagnosis::store::{Access, Effect, allocated};
 use crate::diagnosis::values::{self, ClientValue, plain};
-use crate::diagnosis::wording::{json, kind, name, seconds};
+use crate::diagnosis::wording::{json, key, kind, name, seconds};
 use crate::run::rounds::REACTION;
 use crate::text::grouped;
-
-fn key(access: &Access<'_>) -> Piece {
-    json(&access.request.field("key").unwrap_or_default())
-}
 
 fn value(access: &Access<'_>) -> Piece {
     json(&access.value().unwrap_or_default())

@@ -1,4 +1,4 @@
-//! Updates with a wrong outcome: failed writes that took effect, and conflicts within one node.
+//! Updates with a wrong outcome: failed writes that took effect, and concurrent updates.
 
 use glomers_check::txn::Anomaly;
 use glomers_check::{FindingKind, OperationKind, text};
@@ -7,7 +7,7 @@ use crate::diagnosis::case::Case;
 use crate::diagnosis::evidence::{Evidence, EvidenceKind};
 use crate::diagnosis::recording::Transfer;
 use crate::diagnosis::values;
-use crate::diagnosis::wording::{clip, error, name};
+use crate::diagnosis::wording::{clip, error, key, name};
 
 /// A read returned the value of a write that failed with a definite error.
 pub(super) fn failed_write_visible(case: &Case<'_>) -> Option<Evidence> {
@@ -109,4 +109,33 @@ pub(super) fn concurrent_updates(case: &Case<'_>) -> Option<Evidence> {
         .only_if(has_same_result)
         .hint("another handler can run between reading the state and updating it.");
     Some(evidence.steps(run.show(&[first, second])))
+}
+
+/// In a service, each of two transactions overwrote a value of the other.
+pub(super) fn interleaved_writes(case: &Case<'_>) -> Option<Evidence> {
+    let [(one, first), (other, second)] = case.writes[..] else { return None };
+    if !case.question.is_one_of(&[FindingKind::Anomaly(Anomaly::G0)]) {
+        return None;
+    }
+    let (run, store) = (case.run, case.store());
+    let overwrite = |value, winner, loser| {
+        let mut accesses = store.while_handling(run, winner);
+        let write = accesses.rfind(|access| access.is_change() && access.copies_of(value) > 0)?;
+        Some([store.previous(write).filter(|replaced| replaced.stores(run, loser))?, write])
+    };
+    let pairs = [
+        overwrite(&case.values[one], first, second)?,
+        overwrite(&case.values[other], second, first)?,
+    ];
+    let [[_, of_first], [_, of_second]] = pairs;
+    let sentence = text!(
+        "The transactions wrote their keys to {} separately, and the writes interleaved: keys {} \
+         and {} received them in opposite orders.",
+        name(&of_first.request.dest),
+        key(of_first),
+        key(of_second)
+    );
+    let writes = Vec::from_iter(pairs.iter().flatten().map(|write| write.request));
+    let evidence = Evidence::cause(EvidenceKind::InterleavedWrites, sentence);
+    (of_first.key != of_second.key).then(|| evidence.steps(run.show(&writes)))
 }

@@ -105,3 +105,25 @@ fn an_add_whose_only_message_is_dropped() {
     });
     assert_eq!(cause_of_read(script, "n1", 2), Some(EvidenceKind::Dropped));
 }
+
+#[test]
+fn an_overtaken_reply_is_blamed_only_if_the_read_lacks_its_number() {
+    let cause = |order: [usize; 2], returned: u64| {
+        let mut script = Script::new();
+        add(&mut script, "n0", 4, |script| script.write_key("n0", "n0", 4));
+        add(&mut script, "n2", 3, |script| script.write_key("n2", "n2", 3));
+        let read = script.invoke("n1", json!({"type": "read"}));
+        let replies = [("n0", 4), ("n2", 3)].map(|(key, value)| {
+            script.pass("n1", "lin-kv", &json!({"type": "read", "key": key, "msg_id": value}));
+            let reply = json!({"type": "read_ok", "value": value, "in_reply_to": value});
+            script.send("lin-kv", "n1", &reply)
+        });
+        for index in order {
+            script.deliver(replies[index]);
+        }
+        script.reply(read, json!({"value": returned}));
+        script.cause("wrong-read", &[read])
+    };
+    assert_eq!(cause([1, 0], 3), Some(EvidenceKind::Reordered));
+    assert_eq!((cause([0, 1], 3), cause([1, 0], 4)), (None, None));
+}

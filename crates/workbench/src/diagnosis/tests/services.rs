@@ -128,7 +128,7 @@ impl Script {
         self.rpc(node, "lin-kv", json!({"type": "read", "key": key}), reply);
     }
 
-    fn write_key(&mut self, node: &str, key: &str, value: u64) {
+    pub(super) fn write_key(&mut self, node: &str, key: &str, value: u64) {
         let request = json!({"type": "write", "key": key, "value": value});
         self.rpc(node, "lin-kv", request, json!({"type": "write_ok"}));
     }
@@ -182,4 +182,33 @@ fn a_stale_read_is_blamed_only_if_it_lacks_the_missing_value() {
         trail.evidence().contains(&EvidenceKind::StaleSeqKv)
     };
     assert!(is_blamed(77) && !is_blamed(3));
+}
+
+#[test]
+fn a_dirty_write_is_blamed_on_a_service_only_if_its_writes_interleaved() {
+    let cause = |values_of_8: [u64; 2]| {
+        let mut script = Script::new();
+        let parts = |value| json!([["w", 7, value], ["w", 8, value]]);
+        let txns = [1, 2].map(|it| script.invoke("n0", json!({"type": "txn", "txn": parts(it)})));
+        for (key, values) in [("7", [1, 2]), ("8", values_of_8)] {
+            for value in values {
+                script.write_key("n0", key, value);
+            }
+        }
+        for txn in txns {
+            script.reply(txn, json!({}));
+        }
+        let last = [(7, 2), (8, 1)].map(|(key, value)| Subject::entry(&key.into(), &value.into()));
+        script.explain(&Finding::of("G0", "", txns).about_all(last)).cause_kind()
+    };
+    assert_eq!((cause([2, 1]), cause([1, 2])), (Some(EvidenceKind::InterleavedWrites), None));
+}
+
+#[test]
+fn a_read_of_a_key_does_not_forward_a_read_without_one() {
+    let mut script = Script::new();
+    let read = script.invoke("n0", json!({"type": "read"}));
+    script.read_sum("n0", "seq-kv", Some(4));
+    script.complete(read, OperationKind::Fail);
+    assert_eq!(script.of_operation(read).evidence(), [EvidenceKind::NoReply]);
 }
