@@ -170,12 +170,14 @@ export async function verdict(page: Page): Promise<string> {
   return ((await status.textContent()) ?? "").replace(/,.*/, "");
 }
 
-/** Replaces a line of the program. Home and End would not work for a wrapped line. */
+/**
+ * Replaces a line of the program. The editor's own command selects it: Home and End would not work for a wrapped line,
+ * and the editor can overwrite a selection that a script makes.
+ */
 export async function rewrite(page: Page, line: string, text: string): Promise<void> {
-  const old = page.locator(".cm-line", { hasText: line });
-  await old.click();
-  await old.evaluate((element) => getSelection()?.selectAllChildren(element));
-  await page.keyboard.insertText(text);
+  await lineWith(page, line).click();
+  await page.keyboard.press(process.platform === "darwin" ? "Control+l" : "Alt+l");
+  await page.keyboard.insertText(`${text}\n`);
 }
 
 export const press = (page: Page, name: string | RegExp): Promise<void> =>
