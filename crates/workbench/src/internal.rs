@@ -23,7 +23,7 @@ pub use crate::search::sweep::acceptance::Acceptance;
 pub use crate::search::sweep::backlog::{Backlog, UnfinishedSeed};
 pub use crate::search::sweep::campaign::{Campaign, Estimate, Recorder, RunJob};
 pub use crate::search::sweep::cases::{CaseTable, CaseTally};
-pub use crate::search::sweep::coverage::{PlanCoverage, ServiceResult};
+pub use crate::search::sweep::coverage::PlanCoverage;
 pub use crate::search::sweep::doubts::Doubt;
 pub use crate::search::sweep::effects::{Effects, Roster, StrategyEffects};
 pub use crate::search::sweep::grid::{Cell, Grid};
@@ -36,6 +36,7 @@ pub use crate::search::sweep::report::{
 };
 pub use crate::search::sweep::rows::CaseRow;
 pub use crate::search::sweep::strategies::{STRATEGIES, Strategy};
+pub use crate::search::sweep::tried::ServiceResult;
 pub use crate::verdict::decision::{Outcome, decide};
 pub use crate::verdict::effects::Untested;
 pub use crate::verdict::facts::{Check, End, Facts, Part, Policy};

@@ -13,7 +13,7 @@
 //! - `reruns`: what varies in a message; `rows`: the failures by cause; `acceptance`: their filter;
 //! - `doubts`: the seeds that are unknown, or valid only with an excuse;
 //! - `report`: the failures in groups, and the verdict; `effects`: what each strategy did;
-//! - `coverage` and `grid`: the planned runs that were tried;
+//! - `tried`: the planned faults of one seed; `coverage` and `grid`: those of all seeds;
 //! - `table`: the events by faults, from which a workload gets its episodes;
 //! - `released`: sweeps of a plan without a probe.
 
@@ -41,6 +41,7 @@ mod setup;
 pub(crate) mod strategies;
 mod swarm;
 mod table;
+pub(crate) mod tried;
 mod turn;
 
 use std::collections::btree_map::Entry;
@@ -53,14 +54,13 @@ use serde::{Deserialize, Serialize};
 use self::backlog::UnfinishedSeed;
 use self::behavior::Features;
 pub use self::behavior::{Behavior, Coverage};
-use self::coverage::{ServiceResult, TrialResult};
 pub use self::goals::Goals;
 pub use self::limits::Swarm;
 use self::problems::Problem;
 pub use self::released::{sweep, vary, with_default_faults};
 pub use self::report::{Group, Report};
 pub use self::seed::Seed;
-use self::table::coverage::EpisodeCoverage;
+use self::tried::{EpisodeResult, ServiceResult, TrialResult};
 use super::judge::{Judged, Replacement, is_inconclusive};
 use crate::plan::cases::CaseResult;
 use crate::run::account::CommandTally;
@@ -135,7 +135,7 @@ pub struct SeedResult {
     pub service: Option<ServiceResult>,
     /// Which episodes it tried.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub episodes: Option<EpisodeCoverage>,
+    pub episodes: Option<EpisodeResult>,
     /// The exits of nodes that a disk error or SIGTERM has excused, with their last lines.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub excused_exits: Vec<String>,

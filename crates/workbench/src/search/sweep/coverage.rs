@@ -1,133 +1,30 @@
-//! What the seeds of a planned sweep have tried. Each result has all that its part of the report
-//! needs, so that shards can be merged.
+//! How much of its plan a sweep has tried. The plan is a list of faults, each at a point: the
+//! trials of a service, or the episodes of a workload.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use glomers_check::Value;
-use glomers_protocol::text::{count, escape};
-use serde::{Deserialize, Serialize};
+use glomers_protocol::text::{count, escape, grouped};
 
-use crate::plan::Plan;
-use crate::plan::service::Survey;
-use crate::search::points::role;
-use crate::search::trial::{Action, DOWNTIME, Outage, Trial};
+use super::SeedResult;
+use super::tried::{BatchResult, EpisodeResult, PlanSize, ServiceResult, TrialResult};
 
 const MAX_LISTED: usize = 3;
 
-/// What one seed has tried.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct ServiceResult {
-    pub(super) size: PlanSize,
-    /// `None` for a batch, and for a random seed.
-    pub(super) trial: Option<TrialResult>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) batch: Option<BatchResult>,
-    /// Its case, if the command `case` does not pass for it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) dependent_case: Option<String>,
-    /// Its case, if that command also runs others.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) inexact_case: Option<String>,
-    pub(super) has_overlap: bool,
-    /// Why its executions could not overlap.
-    pub(super) no_overlap: Option<String>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    caps: Vec<String>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    blind_spots: Vec<String>,
-    /// In the results of earlier versions, what its failure needs or why its fault was not tried.
-    pub(super) note: Option<String>,
-}
-
-#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
-pub(super) struct PlanSize {
-    pub(super) points: usize,
-    pub(super) trials: usize,
-    /// This many of the first trials give each write one fault.
-    #[serde(default)]
-    pub(super) first_pass: usize,
-    /// This many seeds run all trials.
-    pub(super) seeds: u64,
-}
-
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(super) struct TrialResult {
-    pub(super) index: usize,
-    pub(super) fault: String,
-    pub(super) point: Option<String>,
-    /// The role, and the length in seconds.
-    pub(super) outage: Option<(String, u64)>,
-    pub(super) is_reached: bool,
-    /// In a batch, whether it has interrupted its case.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(super) is_excused: bool,
-}
-
-/// What became of the faults of a batch.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub(super) struct BatchResult {
-    pub(super) cleared: Vec<TrialResult>,
-    pub(super) boots: usize,
-    /// How many have run alone, as later seeds.
-    pub(super) alone: usize,
-    /// How many of those have done so because its boots kept failing.
-    pub(super) own_boots: usize,
-    /// How many needed an execution of their own, because cases depend on each other.
-    pub(super) own_executions: usize,
-    /// Whether all of them did, because the servers write after their replies.
-    pub(super) has_background_writes: bool,
-}
-
-impl ServiceResult {
-    /// The planned faults that it has decided.
-    pub(super) fn trials(&self) -> impl Iterator<Item = &TrialResult> {
-        self.batch.iter().flat_map(|batch| &batch.cleared).chain(&self.trial)
-    }
-
-    pub(super) fn new(size: PlanSize, survey: &Survey) -> Self {
-        Self {
-            size,
-            no_overlap: survey.no_overlap.clone(),
-            caps: survey.caps.clone(),
-            blind_spots: survey.blind_spots.clone(),
-            ..Self::default()
-        }
-    }
-}
-
-impl TrialResult {
-    pub(super) fn new(index: usize, trial: &Trial, plan: &Plan) -> Self {
-        let outage = match &trial.action {
-            Action::Outage { kind, hosts, lasts } => {
-                let lasts = if *kind == Outage::Flap { DOWNTIME } else { *lasts };
-                Some((role(&plan.hosts(), &hosts[0]).to_owned(), lasts.as_secs()))
-            }
-            _ => None,
-        };
-        let point = trial.point.as_ref().map(ToString::to_string);
-        Self {
-            index,
-            fault: trial.action.to_string(),
-            point,
-            outage,
-            is_reached: false,
-            is_excused: false,
-        }
-    }
-}
-
-/// What a sweep has tried.
+/// What a sweep has tried. A fault is its index in the plan.
 #[derive(Debug, Default)]
 pub struct PlanCoverage<'a> {
     size: PlanSize,
-    points: BTreeSet<&'a str>,
+    points: BTreeSet<PointId<'a>>,
     tried: BTreeSet<usize>,
-    /// The trials that have run without their fault, in words.
-    not_reached: BTreeMap<usize, String>,
-    longest_outages_s: BTreeMap<&'a str, u64>,
+    /// The faults that have run without reaching their points. Those of a service have words.
+    not_reached: BTreeMap<usize, Option<String>>,
     random_seeds: u64,
+    /// Any seed with episodes, since each has the size of the table.
+    table: Option<&'a EpisodeResult>,
+    cells: BTreeSet<usize>,
+    longest_outages_s: BTreeMap<&'a str, u64>,
     overlapping_seeds: u64,
     no_overlap: Option<&'a str>,
     batches: Vec<&'a BatchResult>,
@@ -137,35 +34,64 @@ pub struct PlanCoverage<'a> {
     blind_spots: &'a [String],
 }
 
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum PointId<'a> {
+    Name(&'a str),
+    FirstEpisode(usize),
+}
+
 impl<'a> PlanCoverage<'a> {
-    /// `None` if there are no results.
-    pub(super) fn of(results: impl Iterator<Item = &'a ServiceResult>) -> Option<Self> {
-        let mut results = results.peekable();
-        let ServiceResult { size, caps, blind_spots, .. } = results.peek()?;
-        let mut all = Self { size: *size, caps, blind_spots, ..Self::default() };
+    /// `None` if no seed is part of a plan.
+    pub(super) fn of(results: impl Iterator<Item = &'a SeedResult>) -> Option<Self> {
+        let (mut all, mut has_plan, mut others) = (Self::default(), false, 0);
         for result in results {
-            all.overlapping_seeds += u64::from(result.has_overlap);
-            all.no_overlap = all.no_overlap.or(result.no_overlap.as_deref());
-            all.random_seeds += u64::from(result.trial.is_none() && result.batch.is_none());
-            all.batches.extend(&result.batch);
-            all.dependent_cases.extend(result.dependent_case.as_deref());
-            all.inexact_cases.extend(result.inexact_case.as_deref());
-            result.trials().for_each(|trial| all.add(trial, result.note.as_deref()));
+            match (&result.service, &result.episodes) {
+                (Some(service), _) => all.add_service(service),
+                (None, Some(episodes)) => all.add_episodes(episodes),
+                (None, None) => others += 1,
+            }
+            has_plan |= result.service.is_some() || result.episodes.is_some();
         }
+        all.random_seeds += if all.has_episodes() { others } else { 0 };
         all.not_reached.retain(|index, _| !all.tried.contains(index));
-        Some(all)
+        has_plan.then_some(all)
     }
 
-    fn add(&mut self, trial: &'a TrialResult, note: Option<&str>) {
+    /// Whether the plan is that of a workload.
+    pub fn has_episodes(&self) -> bool {
+        self.table.is_some()
+    }
+
+    fn add_episodes(&mut self, result: &'a EpisodeResult) {
+        (self.size.trials, self.size.points) = (result.planned, result.known_points);
+        self.table = Some(result);
+        self.tried.extend(&result.tried);
+        self.not_reached.extend(result.missed.iter().map(|&index| (index, None)));
+        self.points.extend(result.points.iter().copied().map(PointId::FirstEpisode));
+        self.cells.extend(&result.cells);
+    }
+
+    fn add_service(&mut self, result: &'a ServiceResult) {
+        (self.size, self.caps, self.blind_spots) = (result.size, &result.caps, &result.blind_spots);
+        self.overlapping_seeds += u64::from(result.has_overlap);
+        self.no_overlap = self.no_overlap.or(result.no_overlap.as_deref());
+        self.random_seeds += u64::from(result.trial.is_none() && result.batch.is_none());
+        self.batches.extend(&result.batch);
+        self.dependent_cases.extend(result.dependent_case.as_deref());
+        self.inexact_cases.extend(result.inexact_case.as_deref());
+        result.trials().for_each(|trial| self.add_trial(trial, result.note.as_deref()));
+    }
+
+    fn add_trial(&mut self, trial: &'a TrialResult, note: Option<&str>) {
         let TrialResult { index, fault, point, outage, .. } = trial;
         if !trial.is_reached {
             let point = point.iter().map(|point| format!(", at {point}"));
             let details: String = point.chain(note.map(|note| format!(": {note}"))).collect();
-            self.not_reached.insert(*index, fault.clone() + &details);
+            self.not_reached.insert(*index, Some(fault.clone() + &details));
             return;
         }
         self.tried.insert(*index);
-        self.points.extend(point.as_deref().filter(|_| outage.is_none()));
+        self.points.extend(point.as_deref().filter(|_| outage.is_none()).map(PointId::Name));
         if let Some((role, seconds)) = outage {
             let longest = self.longest_outages_s.entry(role).or_default();
             *longest = (*longest).max(*seconds);
@@ -182,7 +108,11 @@ impl<'a> PlanCoverage<'a> {
             let (cases, first) = (count(names.len() as u64, "case"), names.first()?);
             Some(format!("the command `case` {problem} {cases}, such as {first}{consequence}"))
         });
-        self.caps.iter().cloned().chain(problems)
+        let incomplete = self.table.map(|table| table.incomplete as u64).filter(|it| *it > 0);
+        let incomplete = incomplete.map(|phases| {
+            format!("the probe did not list all points of {}", count(phases, "phase"))
+        });
+        self.caps.iter().cloned().chain(problems).chain(incomplete)
     }
 
     fn sum(&self, of_batch: fn(&BatchResult) -> usize) -> u64 {
@@ -204,13 +134,17 @@ impl<'a> PlanCoverage<'a> {
     }
 
     pub(super) fn total(&self) -> String {
-        let (tried, random) = (self.tried.len(), count(self.random_seeds, "random seed"));
-        format!("Tried {tried} of {} planned faults, and {random}", self.size.trials)
+        format!("Tried {}, and {}", self.fraction(), count(self.random_seeds, "random seed"))
     }
 
-    /// How many planned runs were tried, and how many there are.
-    pub(super) fn counts(&self) -> (usize, usize) {
-        (self.tried.len(), self.size.trials)
+    pub(super) fn is_empty(&self) -> bool {
+        self.size.trials == 0
+    }
+
+    /// How many planned faults were tried, of how many.
+    pub(super) fn fraction(&self) -> String {
+        let planned = count(self.size.trials as u64, "planned fault");
+        format!("{} of {planned}", grouped(self.tried.len() as u64))
     }
 
     /// How many of the first `count` trials have not run.
@@ -220,6 +154,19 @@ impl<'a> PlanCoverage<'a> {
 
     /// The coverage as a map of the results.
     pub fn to_value(&self) -> Value {
+        let part = |known, tried| [("known", known), ("tried", tried)];
+        let points = ("points", Value::record(part(self.size.points, self.points.len())));
+        if let Some(table) = self.table {
+            let episodes = part(self.size.trials, self.tried.len()).into_iter();
+            let episodes = episodes.chain([("not-reached", self.not_reached.len())]);
+            return Value::record([
+                points,
+                ("cells", Value::record(part(table.known_cells, self.cells.len()))),
+                ("episodes", Value::record(episodes)),
+                ("incomplete-recoveries", table.incomplete.into()),
+            ]);
+        }
+        let not_reached = self.not_reached.values().flatten().map(Value::string);
         let outages =
             self.longest_outages_s.iter().map(|(role, it)| (Value::from(*role), Value::from(*it)));
         let [trials, first_pass] = [self.size.trials, self.size.first_pass].map(|known| {
@@ -235,7 +182,7 @@ impl<'a> PlanCoverage<'a> {
             ("alone", self.sum(|batch| batch.alone)),
         ];
         Value::record([
-            ("points", Value::record([("known", self.size.points), ("tried", self.points.len())])),
+            points,
             ("planned-runs", Value::record(trials)),
             ("first-pass", Value::record(first_pass)),
             ("batches", Value::record(batches)),
@@ -247,58 +194,71 @@ impl<'a> PlanCoverage<'a> {
             ("no-overlap", self.no_overlap.map_or(Value::Nil, Value::from)),
             ("caps", Value::Vector(self.caps().map(Value::string).collect())),
             ("not-judged", Value::Vector(self.blind_spots.iter().map(Value::string).collect())),
-            ("not-reached", Value::Vector(self.not_reached.values().map(Value::string).collect())),
+            ("not-reached", Value::Vector(not_reached.collect())),
         ])
+    }
+
+    /// The rows that only a service has.
+    fn service_rows(&self) -> Vec<(&'static str, String)> {
+        let mut rows = Vec::new();
+        if !self.batches.is_empty() {
+            let cleared = count(self.sum(|batch| batch.cleared.len()), "fault");
+            let (boots, alone) = (count(self.sum(|it| it.boots), "boot"), self.sum(|it| it.alone));
+            rows.push((
+                "batches",
+                format!("{cleared} in {boots}; {alone} ran alone, as later seeds"),
+            ));
+        }
+        rows.extend(self.fallbacks().map(|fallback| ("slower", fallback)));
+        let outages =
+            self.longest_outages_s.iter().map(|(role, seconds)| format!("{role} {seconds} s"));
+        let outages = outages.reduce(|all, next| all + ", " + &next).unwrap_or("none".into());
+        let overlap = match (self.overlapping_seeds, self.no_overlap) {
+            (0, Some(reason)) => format!("none, because {reason}"),
+            (seeds, Some(_)) => {
+                format!("{}; the test fails concurrently with itself", count(seeds, "seed"))
+            }
+            (seeds, None) => count(seeds, "seed"),
+        };
+        rows.extend([("longest outage", outages), ("overlap", overlap)]);
+        rows
     }
 }
 
 /// A few lines. Text from programs is escaped.
 impl fmt::Display for PlanCoverage<'_> {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let PlanSize { points, seeds, .. } = self.size;
+        let PlanSize { points, trials, seeds, .. } = self.size;
         writeln!(formatter, "{}:", self.total())?;
         let mut row = |name: &str, text: &str| writeln!(formatter, "  {name:16}{}", escape(text));
-        row("points", &format!("{} of {points} distinct requests and syncs", self.points.len()))?;
-        if !self.batches.is_empty() {
-            let cleared = count(self.sum(|batch| batch.cleared.len()), "fault");
-            let (boots, alone) = (count(self.sum(|it| it.boots), "boot"), self.sum(|it| it.alone));
-            row("batches", &format!("{cleared} in {boots}; {alone} ran alone, as later seeds"))?;
+        let kind = if self.has_episodes() { "events" } else { "requests and syncs" };
+        row("points", &format!("{} of {points} distinct {kind}", self.points.len()))?;
+        match self.table.map(|table| table.known_cells) {
+            None => self.service_rows().iter().try_for_each(|(name, text)| row(name, text))?,
+            Some(0) => {}
+            Some(cells) => {
+                let tried = self.cells.len();
+                row(
+                    "cells",
+                    &format!("{tried} of {cells} combinations of phase, event and fault"),
+                )?;
+            }
         }
-        self.fallbacks().try_for_each(|fallback| row("slower", &fallback))?;
-        let outages =
-            self.longest_outages_s.iter().map(|(role, seconds)| format!("{role} {seconds} s"));
-        row(
-            "longest outage",
-            &outages.reduce(|all, next| all + ", " + &next).unwrap_or("none".into()),
-        )?;
-        row(
-            "overlap",
-            &match (self.overlapping_seeds, self.no_overlap) {
-                (0, Some(reason)) => format!("none, because {reason}"),
-                (seeds, Some(_)) => {
-                    format!("{}; the test fails concurrently with itself", count(seeds, "seed"))
-                }
-                (seeds, None) => count(seeds, "seed"),
-            },
-        )?;
-        self.not_reached
-            .values()
-            .take(MAX_LISTED)
-            .try_for_each(|trial| row("not reached", trial))?;
-        if self.not_reached.len() > MAX_LISTED {
-            row("not reached", &format!("{} more", self.not_reached.len() - MAX_LISTED))?;
+        let listed = Vec::from_iter(self.not_reached.values().flatten().take(MAX_LISTED));
+        listed.iter().try_for_each(|trial| row("not reached", trial))?;
+        match (self.not_reached.len() - listed.len(), listed.len()) {
+            (0, _) => {}
+            (all, 0) => row("not reached", &count(all as u64, "planned fault"))?,
+            (more, _) => row("not reached", &format!("{more} more"))?,
         }
         self.caps().try_for_each(|cap| row("cap", &cap))?;
         self.blind_spots.iter().try_for_each(|data| row("not judged", data))?;
-        match self.left(self.size.trials) {
-            0 => Ok(()),
-            left => row(
-                "left",
-                &format!(
-                    "{}; --seeds 0..{seeds} has them all",
-                    count(left as u64, "planned fault")
-                ),
-            ),
+        match self.left(trials) {
+            left @ 1.. if !self.has_episodes() => {
+                let left = count(left as u64, "planned fault");
+                row("left", &format!("{left}; --seeds 0..{seeds} has them all"))
+            }
+            _ => Ok(()),
         }
     }
 }

@@ -13,7 +13,6 @@ use super::backlog::UnfinishedSeed;
 use super::behavior::Features;
 use super::coverage::PlanCoverage;
 use super::doubts::Doubt;
-use super::table::coverage::EpisodeCoverage;
 use super::{Coverage, Goals, SeedResult, Verdict, rows};
 use crate::run::account::CommandTally;
 use crate::search::judge::LONG_RECOVERY;
@@ -137,12 +136,9 @@ impl Report {
     pub fn summary(&self) -> String {
         let (tally, seeds) = (self.tally(), self.results.len() as u64);
         let seeds = count(seeds.saturating_add(tally.skipped), "seed");
-        let planned = self.plan_coverage().map(|coverage| coverage.counts());
-        let counts = match planned.or_else(|| Some(self.episodes()?.counts())) {
-            Some((tried, planned @ 1..)) if tally.validity() == Validity::Valid => {
-                let (tried, planned) =
-                    (grouped(tried as u64), count(planned as u64, "planned fault"));
-                format!("{} valid; {tried} of {planned}", grouped(tally.valid))
+        let counts = match self.plan_coverage() {
+            Some(coverage) if !coverage.is_empty() && tally.validity() == Validity::Valid => {
+                format!("{} valid; {}", grouped(tally.valid), coverage.fraction())
             }
             _ => tally.to_string(),
         };
@@ -192,7 +188,6 @@ impl Report {
             true => joined(coverage.fallbacks().map(|it| format!("The sweep took {it}.\n")), ""),
             false => format!("{coverage}\n"),
         }));
-        text.extend(self.episodes().map(|coverage| format!("{coverage}\n")));
         let restriction = self.results.iter().find_map(|run| run.stall_restriction.as_ref());
         if !is_invalid {
             text.extend(self.progress().into_iter().chain(commands));
@@ -203,7 +198,7 @@ impl Report {
         if validity == Validity::Valid
             && self.coverage.runs >= MIN_RUNS_FOR_COVERAGE
             && self.results.iter().all(|run| run.stalls.unwrap_or(0) == 0)
-            && planned.is_none()
+            && planned.is_none_or(|coverage| coverage.has_episodes())
             && self.coverage.runs_to_next_new().is_some()
         {
             let _ = writeln!(text, "{}", self.coverage);
@@ -253,8 +248,7 @@ impl Report {
     /// What a sweep with planned faults has tried.
     #[doc(hidden)]
     pub fn plan_coverage(&self) -> Option<PlanCoverage<'_>> {
-        let all = self.results.iter().chain(self.partial_results());
-        PlanCoverage::of(all.filter_map(|run| run.service.as_ref()))
+        PlanCoverage::of(self.results.iter().chain(self.partial_results()))
     }
 
     fn partial_results(&self) -> impl Iterator<Item = &SeedResult> {
@@ -262,8 +256,8 @@ impl Report {
     }
 
     /// Which episodes the sweep has tried, if it has planned any.
-    pub fn episodes(&self) -> Option<EpisodeCoverage> {
-        EpisodeCoverage::sum(self.results.iter().filter_map(|run| run.episodes.as_ref()))
+    pub fn episodes(&self) -> Option<PlanCoverage<'_>> {
+        self.plan_coverage().filter(PlanCoverage::has_episodes)
     }
 
     /// The messages of the test program's failures that a fault explains, with their counts.
@@ -356,11 +350,7 @@ impl Report {
 
 /// A sentence on how much of its plan a sweep has tried, if it has a plan.
 pub fn describe_tried(report: &Report) -> Option<String> {
-    report.plan_coverage().map(|coverage| coverage.total() + ".").or_else(|| {
-        let (tried, planned) = report.episodes()?.counts();
-        let planned = count(planned as u64, "planned fault");
-        Some(format!("Tried {} of {planned}.", grouped(tried as u64)))
-    })
+    report.plan_coverage().map(|coverage| coverage.total() + ".")
 }
 
 /// Whether the rows of cases and servers say all that is wrong with a group's seeds.

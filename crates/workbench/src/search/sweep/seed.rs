@@ -8,14 +8,13 @@ use std::sync::Arc;
 use glomers_check::Validity;
 
 pub(super) use self::isolation::Scope;
-use super::coverage::ServiceResult;
 use super::probe::survey::fails_beside_itself;
 use super::promise::is_consensus;
 use super::reruns::learn_templates;
 use super::setup::Setup;
 use super::strategies::{OVERLAP, Strategy};
 use super::swarm::has_final_operations;
-use super::table::coverage::EpisodeCoverage;
+use super::tried::ServiceResult;
 use super::turn::fault_name;
 use super::{Behavior, SeedResult, Verdict};
 use crate::executor::{ExecuteError, Executor, Job};
@@ -201,7 +200,7 @@ impl Seed {
     fn add_episodes(&self, result: &mut SeedResult, run: &Conclusion) {
         let (Setup { table, subject, .. }, plan) = (&*self.setup, &self.plan);
         let outcomes = &run.facts.account.episodes;
-        result.episodes = Some(EpisodeCoverage::new(table, subject, plan, outcomes));
+        result.episodes = Some(table.result(subject, &plan.episodes.list, outcomes));
         let witness = run.all_findings().find(|finding| finding.kind.is_some());
         let end = witness.and_then(|finding| finding.operations.iter().max());
         let index = outcomes.iter().rposition(|it| end.is_none_or(|end| it.after_index < *end));

@@ -3,17 +3,17 @@
 //! A row is a kind of event in a phase, and a column is a strike. The episodes of a cell differ in
 //! their point. Four strategies divide the cells among them.
 //!
-//! - `ranking`: the order of the episodes; `coverage`: which were tried.
+//! - `ranking`: the order of the episodes.
 
-pub(crate) mod coverage;
 mod ranking;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::limits::{COMMANDS, CRASHES, DISK_ERRORS, Limits, RECOVERY};
 use super::probe::Subject;
+use super::tried::EpisodeResult;
 use crate::plan::Plan;
-use crate::plan::episodes::{Episode, EventKind, Phase, Strike};
+use crate::plan::episodes::{Episode, EventKind, Outcome, Phase, Point, Strike};
 
 /// A boot costs more than an episode, so each seed has several.
 pub(super) const EPISODES_PER_SEED: usize = 6;
@@ -76,6 +76,10 @@ fn cell_of(episode: &Episode) -> Cell<'_> {
     Cell { role, phase, is_long_rejoin, event: episode.event(), is_routine_change, strike }
 }
 
+fn point_of(episode: &Episode) -> (&str, &Phase, Option<&Point>) {
+    (&episode.role, &episode.phase, episode.point.as_ref())
+}
+
 /// The episodes of a sweep, by strategy.
 #[derive(Debug, Default)]
 pub(super) struct Table(BTreeMap<&'static str, Selection>);
@@ -106,6 +110,34 @@ impl Table {
 
     pub(super) fn episodes(&self) -> impl Iterator<Item = &Episode> {
         self.0.values().flat_map(|selection| selection.first.iter().chain(&selection.rest))
+    }
+
+    /// What a run has tried, given its episodes and their outcomes.
+    pub(super) fn result(
+        &self,
+        subject: &Subject,
+        list: &[Episode],
+        outcomes: &[Outcome],
+    ) -> EpisodeResult {
+        let all = Vec::from_iter(self.episodes());
+        let mut result = EpisodeResult {
+            planned: all.len(),
+            known_points: BTreeSet::from_iter(self.episodes().map(point_of)).len(),
+            known_cells: BTreeSet::from_iter(self.episodes().map(cell_of)).len(),
+            incomplete: subject.phases.iter().filter(|phase| !phase.is_whole).count(),
+            ..EpisodeResult::default()
+        };
+        for (episode, outcome) in list.iter().zip(outcomes) {
+            let index = all.iter().position(|it| *it == episode);
+            if outcome.is_reached == Some(true) {
+                result.tried.extend(index);
+                result.points.extend(all.iter().position(|it| point_of(it) == point_of(episode)));
+                result.cells.extend(all.iter().position(|it| cell_of(it) == cell_of(episode)));
+            } else if outcome.is_reached == Some(false) {
+                result.missed.extend(index);
+            }
+        }
+        result
     }
 }
 

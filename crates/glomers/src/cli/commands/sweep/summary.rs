@@ -105,8 +105,9 @@ impl<'a> Summary<'a> {
             };
             summary
         });
-        let coverage = report.plan_coverage().map(|coverage| ("coverage", coverage.to_value()));
-        let coverage = coverage.or_else(|| Some(("recoveries", report.episodes()?.to_value())));
+        let coverage = report.plan_coverage().map(|coverage| {
+            (if coverage.has_episodes() { "recoveries" } else { "coverage" }, coverage.to_value())
+        });
         let group = |(message, count): (&str, u64)| {
             Value::record([("message", Value::from(message)), ("count", count.into())])
         };
