@@ -7,7 +7,7 @@
 //! is tried twice. The passes are:
 //!
 //! - Drop whole `episodes`, if a sweep has planned some.
-//! - Bisect the stalls of threads, and the late messages.
+//! - Keep only the stalls and late messages that overlap the finding's operations, and bisect them.
 //! - Keep only the operations that the finding cites. If that is not enough and the failure is
 //!   late, run shorter versions of the test with other seeds, and continue with an earlier failure
 //!   of the same kind.

@@ -1,8 +1,8 @@
 //! `glomers challenge` and `glomers demo`: the official commands, on your own node or on the
 //! bundled ones.
 
-mod confirm;
 mod demo;
+mod isolate;
 mod list;
 mod next;
 mod official;

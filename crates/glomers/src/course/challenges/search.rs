@@ -62,6 +62,11 @@ impl SweepKind {
         }
     }
 
+    /// Whether a run has hundreds of faults, of which a failure needs about one.
+    pub(crate) fn has_many_faults(self) -> bool {
+        matches!(self, Self::LateReplies | Self::Stalls)
+    }
+
     /// Whether it works neither in real time nor in the playground.
     pub(crate) fn needs_supervisor(self) -> bool {
         matches!(self, Self::Stalls | Self::PowerFailures)

@@ -1,4 +1,4 @@
-//! The first steps of a shrink, which make the report of a failure readable.
+//! The first steps of a shrink, which leave the one stall or late message that a failure needs.
 
 use glomers_check::{FindingKind, Operation};
 
@@ -7,24 +7,18 @@ use super::{PassCounts, Progress, Shrinker, Shrunk, TriedRun, try_plan};
 use crate::executor::{ExecuteError, Executor};
 use crate::search::judge::Policy;
 
-/// The passes, which leave the nodes and the options as they are. Each may go on until all runs
-/// have done this much work. The one stall or late message that matters is worth the most.
-const ORDER: [(&str, u64); 10] = [
-    ("last stalls", FOR_THE_FAULT),
-    ("late messages", FOR_THE_FAULT),
-    ("halves", FOR_THE_FAULT),
-    ("finding", FOR_THE_REST),
-    ("bystanders", FOR_THE_REST),
-    ("random delays", FOR_THE_REST),
-    ("end", FOR_THE_REST),
-    ("faults", FOR_THE_REST),
-    ("operations", FOR_THE_REST),
+/// Each pass may go on until all runs have done this much work. Bisection ends soon, whereas
+/// `faults` could try each of hundreds.
+const ORDER: [(&str, u64); 4] = [
+    ("concurrent faults", FOR_BISECTION),
+    ("last stalls", FOR_BISECTION),
+    ("halves", FOR_BISECTION),
     ("faults", FOR_THE_REST),
 ];
-const FOR_THE_FAULT: u64 = 450_000;
+const FOR_BISECTION: u64 = 450_000;
 const FOR_THE_REST: u64 = 90_000;
 
-/// Removes faults and operations, within a budget of work.
+/// Removes faults, within a budget of work.
 ///
 /// # Errors
 /// If the executor is canceled, or a node or a thread can't be started.

@@ -13,7 +13,7 @@ use glomers_protocol::NodeId;
 use glomers_world::{Latency, LatencyDistribution, LinkOrder};
 
 use super::Smallest;
-use super::scenario::{MANY, Scenario, late_period};
+use super::scenario::{MANY, Scenario, brief_period};
 use super::tried::Suspects;
 use crate::plan::{Plan, PlannedDelay, Schedule};
 use crate::workloads::clients::DEFAULT_TIMEOUT;
@@ -35,12 +35,15 @@ const OTHER_DELAYS: u64 = 3;
 /// The number of seeds for changes that only move events, so that each message keeps its delay.
 const SAME_DELAYS: u64 = 1;
 
+/// Faults end at the time limit, which must not affect the last operation that a finding names.
+const END_MARGIN: Duration = Duration::from_secs(1);
+
 /// This many passes precede the search for an earlier failure.
 pub(super) const FIRST_PASSES: usize = 4;
 
 pub(super) const PASSES: &[Pass] = &[
+    Pass { name: "concurrent faults", seeds: SAME_DELAYS, next: concurrent_faults },
     Pass { name: "last stalls", seeds: SAME_DELAYS, next: last_stalls },
-    Pass { name: "late messages", seeds: SAME_DELAYS, next: late_messages },
     Pass { name: "halves", seeds: SAME_DELAYS, next: halves },
     Pass { name: "finding", seeds: OTHER_DELAYS, next: finding },
     Pass { name: "bystanders", seeds: SAME_DELAYS, next: bystanders },
@@ -112,22 +115,31 @@ impl Position {
     }
 }
 
+/// Keeps only the stalls and late messages that overlap an operation that the finding names. The
+/// first try also ends the run after those operations.
+fn concurrent_faults(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
+    let (mut run, named) = (smallest.scenario.clone(), &smallest.run.suspects.periods);
+    let overlaps = |fault: Range<Duration>| {
+        named.iter().any(|operation| operation.start < fault.end && fault.start < operation.end)
+    };
+    run.faults.retain(|statement| brief_period(statement).is_none_or(overlaps));
+    if !(1..smallest.scenario.faults.len()).contains(&run.faults.len()) {
+        return None;
+    }
+    let end = named.iter().map(|operation| operation.end).max()?;
+    match position.next_step() {
+        0 => Some(run.until(end.saturating_add(END_MARGIN))),
+        1 => Some(run),
+        _ => None,
+    }
+}
+
 /// Keeps only the last stalls, because a run ends at its first violation.
 fn last_stalls(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     const TRIES: [(usize, bool); 4] = [(1, true), (4, true), (1, false), (4, false)];
     let (run, count) = (&smallest.scenario, smallest.scenario.stalls().count());
     let &(kept, trims) = TRIES.get(position.next_step()).filter(|_| count > MANY)?;
     run.with_faults(count - kept..count, trims)
-}
-
-/// Keeps only the messages that are late during an operation that the finding names.
-fn late_messages(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
-    let (mut run, named) = (smallest.scenario.clone(), &smallest.run.suspects.periods);
-    let overlaps =
-        |late: Range<Duration>| named.iter().any(|it| it.start < late.end && late.start < it.end);
-    run.faults.retain(|statement| late_period(statement).is_none_or(overlaps));
-    let has_fewer = (1..smallest.scenario.faults.len()).contains(&run.faults.len());
-    (position.next_step() == 0 && has_fewer).then_some(run)
 }
 
 /// Keeps half of the stalls or late messages. A failure needs one among hundreds. As long as the
@@ -162,8 +174,6 @@ fn finding(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
 /// operation that the finding names, then the other operations that failed, then the other reads.
 /// A failure that depends on the timing of many faults rarely survives arbitrary removals.
 fn bystanders(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
-    /// Faults end at the time limit, which must not affect the last named operation.
-    const MARGIN: Duration = Duration::from_secs(1);
     let run = &smallest.scenario;
     let Suspects { named, failed, reads, .. } = &smallest.run.suspects;
     if run.operations.len() <= MANY {
@@ -171,7 +181,7 @@ fn bystanders(smallest: &Smallest, position: &mut Position) -> Option<Scenario> 
     }
     match position.next_step() {
         0 => Some(match run.with_only(named).operations.last() {
-            Some(last) => run.until(last.at + MARGIN),
+            Some(last) => run.until(last.at + END_MARGIN),
             None => run.clone(),
         }),
         1 => Some(run.filter(|id| named.contains(id) || !failed.contains(id))),

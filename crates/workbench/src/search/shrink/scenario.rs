@@ -29,11 +29,11 @@ fn stall_period(statement: &Statement) -> Option<Range<Duration>> {
     (statement.fault.as_ref()?.name() == STALL).then_some(start..start + statement.lasts?)
 }
 
-/// About when the message of a statement is in flight, if the statement delays a single one.
-pub(super) fn late_period(statement: &Statement) -> Option<Range<Duration>> {
+/// The period of a stall, or about when a late message is in flight. A run has hundreds of those.
+pub(super) fn brief_period(statement: &Statement) -> Option<Range<Duration>> {
     match (&statement.start, statement.fault.as_ref()?) {
         (Start::At(start), Fault::OneMessage { delay, .. }) => Some(*start..*start + (*delay)?),
-        _ => None,
+        _ => stall_period(statement),
     }
 }
 
@@ -182,8 +182,8 @@ impl Scenario {
     pub(super) fn with_faults(&self, kept: Range<usize>, trims: bool) -> Option<Self> {
         /// A stalled thread may serve an earlier request, and a later one may reveal the damage.
         const MARGIN: Duration = Duration::from_millis(50);
-        let periods = self.faults.iter().map(|it| stall_period(it).or_else(|| late_period(it)));
-        let periods: Vec<Range<Duration>> = periods.collect::<Option<_>>()?;
+        let periods: Vec<Range<Duration>> =
+            self.faults.iter().map(brief_period).collect::<Option<_>>()?;
         let fewer = self.without_faults(kept.end..periods.len()).without_faults(0..kept.start);
         let start = periods[kept.clone()].iter().map(|period| period.start).min()?;
         let end = periods[kept.clone()].iter().map(|period| period.end).max()?;

@@ -14,7 +14,7 @@ use glomers_workbench::search::sweep::{SeedResult, Verdict};
 use glomers_world::internal::has_virtual_time;
 use serde::{Deserialize, Serialize};
 
-use super::confirm::confirm;
+use super::isolate::isolate_fault;
 use super::step::{Step, Stop, has_violation, read_json, write_json};
 use crate::cli::ExitStatus;
 use crate::cli::args::limits;
@@ -302,7 +302,12 @@ impl Stage {
         drop(bar);
         let Some(run) = failed else { return Ok(()) };
         let seed = run.seed;
-        Err(self.failure(seed, confirm(settings.store_seed(run)?, settings, &executor)?))
+        let found = settings.store_seed(run)?;
+        let report = match kind.has_many_faults() {
+            true => isolate_fault(found, settings, &executor)?,
+            false => found,
+        };
+        Err(self.failure(seed, report))
     }
 
     fn failure(&self, seed: u64, report: Report) -> Stop {

@@ -1,4 +1,6 @@
-//! Replays a failure of the search, and shrinks it until its report shows the fault that matters.
+//! Shrinks a failure of the search until its report shows the fault that matters.
+//!
+//! Fewer operations would not improve the report, which lists only those that prove the violation.
 
 use glomers_protocol::text::count;
 use glomers_workbench::executor::{Executor, Job};
@@ -17,7 +19,7 @@ use crate::execution::Report;
 const MAX_RUNS: u64 = 40;
 
 /// The stored run to report in place of `found`.
-pub(super) fn confirm(
+pub(super) fn isolate_fault(
     mut found: Report,
     settings: &Settings,
     executor: &Executor<'_>,
