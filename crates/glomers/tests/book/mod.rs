@@ -124,14 +124,12 @@ fn every_task_is_as_the_program_prints_it() {
 
 #[test]
 fn every_listing_of_the_strategies_is_as_in_their_table() {
-    const HEAD: &str = "| strategy | weight | what it does | what it needs |\n|---|---|---|---|\n";
+    const HEAD: &str = "| strategy | what it does | what it needs |\n|---|---|---|\n";
     let path = root().join("docs/src/sweeps.md");
     let page = fs::read_to_string(&path).expect("the page is there");
     let (before, rest) = page.split_once(HEAD).expect("the page has the table");
     let (shown, after) = rest.split_once("\n\n").expect("the table ends");
-    let row = |Strategy { name, weight, does, needs, .. }: &_| {
-        format!("| `{name}` | {weight} | {does} | {needs} |")
-    };
+    let row = |Strategy { name, does, needs, .. }: &_| format!("| `{name}` | {does} | {needs} |");
     let rows = Vec::from_iter(STRATEGIES.iter().map(row)).join("\n");
     if std::env::var_os("GLOMERS_UPDATE_DOCS").is_some() {
         fs::write(path, format!("{before}{HEAD}{rows}\n\n{after}")).expect("writable");

@@ -26,7 +26,7 @@ pub struct Strategy {
     /// Its name for `--strategy`, and in reports.
     pub name: &'static str,
     /// Its share of the seeds, relative to the other strategies that apply.
-    pub weight: usize,
+    pub(super) weight: usize,
     /// Whether it finds most of the bugs in such systems, by `bench/bugs` and `bench/mistakes`.
     is_favored: fn(&Setup) -> bool,
     /// What its seeds do, for the manual.
