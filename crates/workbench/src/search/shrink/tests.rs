@@ -108,15 +108,15 @@ fn the_operations_of_the_finding_are_tried_first() {
 
 #[test]
 fn the_stall_during_the_operations_of_the_finding_is_isolated_in_one_run() {
-    let stall = |n: u64| format!("at {}ms for 50ms stall n0 at write(file-{n})\n", 100 * n);
-    let lines = String::from_iter((0..200).map(stall)) + "at 3010ms client 0 add 1\n";
+    let stall = |n: u64| format!("at {}ms for 50ms stall n0 at write(log) hit {n}\n", 100 * n);
+    let lines = String::from_iter((1..=200).map(stall)) + "at 3010ms client 0 add 1\n";
     let mut sizes = Vec::new();
     let mut run = |plan: &Plan| {
         let text = text_of(plan);
         sizes.push((text.matches("stall n0").count(), plan.time_limit.as_secs()));
         let periods = vec![Duration::from_millis(3_010)..Duration::from_millis(3_060)];
         let suspects = Suspects { periods, ..Suspects::default() };
-        TriedRun { suspects, ..failed(text.contains("file-30)")).into() }
+        TriedRun { suspects, ..failed(text.contains("hit 30\n")).into() }
     };
     shrink_tried(&replay(&lines), &mut run);
     assert_eq!(sizes[..2], [(200, 100), (1, 4)]);
