@@ -3,7 +3,7 @@
 pub mod call_log;
 pub mod data_files;
 pub mod folders;
-#[cfg(supervisor)]
+#[cfg(unix)]
 pub mod fork_lock;
 pub mod host;
 pub mod losses;

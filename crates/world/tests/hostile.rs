@@ -1,6 +1,7 @@
 //! Processes that break the protocol: each gets a violation that a newcomer understands, and the
 //! world keeps running.
 
+use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use glomers_node::{CoreOptions, Node, NodeCore, NodeId, Router};
@@ -148,6 +149,22 @@ fn closed_streams_of_a_living_node_are_its_fault() {
         assert!(records.iter().any(|record| {
             matches!(record.entry, Entry::Dropped { reason: DropReason::InputClosed, .. })
         }));
+    });
+}
+
+/// A new child has a copy of each descriptor, which would keep the stream open.
+#[test]
+fn a_closed_stream_is_noticed_while_another_thread_starts_real_nodes() {
+    in_lockstep(|| {
+        let start = || (0..50).for_each(|_| drop(with_program("exit")));
+        let starters = [(); 6].map(|()| thread::spawn(start));
+        while !starters.iter().all(JoinHandle::is_finished) {
+            for script in ["exec >&-; exec sleep 60", "exec <&-; exec sleep 60"] {
+                let mut cluster = with_program_under(simulated(1), script);
+                cluster.turn_until(|world| !world.protocol_violations().is_empty());
+            }
+        }
+        starters.into_iter().for_each(|starter| starter.join().expect("the real nodes start"));
     });
 }
 

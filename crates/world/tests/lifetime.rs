@@ -6,6 +6,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 use std::{fs, thread};
 
+use glomers_lockstep::internal::fork_lock;
 use glomers_node::NodeId;
 use glomers_world::Journal;
 
@@ -215,12 +216,9 @@ fn child_process_host() {
 /// Kills a process that holds a world as soon as it has listed that world's processes, and waits
 /// for them to end.
 fn kill_host_of(role: &str) {
-    let mut host = Command::new("/bin/sh")
-        .args(["-c", &role_command(role)])
-        .stdout(Stdio::piped())
-        .stderr(Stdio::null())
-        .spawn()
-        .expect("a shell can be started");
+    let mut shell = Command::new("/bin/sh");
+    shell.args(["-c", &role_command(role)]).stdout(Stdio::piped()).stderr(Stdio::null());
+    let mut host = fork_lock::spawn(&mut shell).expect("a shell can be started");
     let stdout = host.stdout.take().expect("it is a pipe");
     let mut line = String::new();
     BufReader::new(stdout).read_line(&mut line).expect("the host writes its family's numbers");

@@ -8,6 +8,7 @@ use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::process::{Child, Command, ExitStatus};
 use std::time::Duration;
 
+use glomers_lockstep::internal::fork_lock;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signal::{Signal, killpg};
@@ -56,7 +57,7 @@ impl ProcessGuard {
                 log_notice: log.notice,
             },
         );
-        let guard = command.spawn()?;
+        let guard = fork_lock::spawn(command)?;
         Ok(Self {
             guard,
             control,

@@ -35,7 +35,7 @@ use rustix::thread::{
 use seccompiler::BpfProgram;
 
 use crate::error::StartError;
-use crate::internal::fork_lock::forking;
+use crate::internal::fork_lock::{begin_program, forking};
 use crate::linux::kernel::ptrace::{self, Status, Until};
 use crate::linux::kernel::{Error, Tid, arch, sys};
 use crate::program::Program;
@@ -84,6 +84,7 @@ pub(crate) fn raise_descriptor_limit() -> Option<u64> {
 
 pub(crate) fn launch(program: &Program, filter: BpfProgram) -> Result<Launched, StartError> {
     let file = find(program)?;
+    begin_program();
     let (stdin_read, stdin) = pipe()?;
     let (stdout, stdout_write) = pipe()?;
     let (stderr, stderr_write) = pipe()?;
