@@ -474,6 +474,16 @@ fn every_bug_is_reported_and_documented() {
     );
 }
 
+#[test]
+fn a_warning_that_the_verdict_quotes_is_not_repeated() {
+    let Some(sandbox) = has_virtual_time().then(Sandbox::new) else { return };
+    let reply = r#"{"src":"n0","dest":"c0","body":{"type":"init_ok","in_reply_to":0}}"#;
+    sandbox.write_program("node", &format!("#!/bin/sh\nread line\necho '{reply}'\nread line\n"));
+    let ended = sandbox.glomers("test -w echo --bin ./node --node-count 1 --virtual");
+    let report = &ended.expect_code(1).stdout;
+    assert_eq!(report.matches("matches no request").count(), 1, "{report}");
+}
+
 /// Whether the first column of a table in the book has a phrase of this report.
 fn is_documented(report: &str) -> bool {
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/src/troubleshooting.md");

@@ -166,7 +166,8 @@ fn notes(report: &Report) -> Vec<Note<'_>> {
             notes.push((label, finding.sentence.as_str()));
         }
     }
-    notes.extend(conclusion.warnings.iter().map(|warning| ("warning: ", &*warning.sentence)));
+    let warnings = conclusion.warnings.iter().map(|warning| ("warning: ", &*warning.sentence));
+    notes.extend(warnings.filter(|(_, sentence)| !conclusion.sentence.contains(sentence)));
     // Don't repeat a node's error text, such as a skeleton's "write the handler for …".
     for error in conclusion.headline.iter().flat_map(|headline| &headline.errors) {
         if !error.is_empty() && conclusion.sentence.contains(error) {
