@@ -95,7 +95,7 @@ fn words(line: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
 }
 
 /// Wraps a text to `columns`. In a table row, whose cells are two spaces apart, only the last cell
-/// is wrapped. Commands are not wrapped.
+/// is wrapped, if it has half of the width. Commands are not wrapped.
 pub(crate) fn fit(text: &str, columns: Option<usize>) -> String {
     let Some(columns) = columns else { return text.to_owned() };
     let fit = |line: &str| {
@@ -104,11 +104,14 @@ pub(crate) fn fit(text: &str, columns: Option<usize>) -> String {
         let head = &line[..line.len() - cell.len()];
         let is_command = !head.is_empty()
             && cell.split(' ').next().is_some_and(|word| word.ends_with("glomers") || word == "cd");
-        let indent = display_width(head) + if cell.starts_with("- ") { 2 } else { 0 };
-        if display_width(line) <= columns || is_command || indent > columns / 2 {
-            return line.to_owned();
-        }
-        hang(cell, head, &" ".repeat(indent), Some(columns))
+        // A quoted log line may have two spaces anywhere.
+        let wrapped = [cell, words].into_iter().find_map(|cell| {
+            let head = &line[..line.len() - cell.len()];
+            let indent = display_width(head) + if cell.starts_with("- ") { 2 } else { 0 };
+            (display_width(line) > columns && !is_command && indent <= columns / 2)
+                .then(|| hang(cell, head, &" ".repeat(indent), Some(columns)))
+        });
+        wrapped.unwrap_or_else(|| line.to_owned())
     };
     text.split('\n').map(fit).collect::<Vec<_>>().join("\n")
 }
@@ -162,6 +165,12 @@ mod tests {
         let fitted = "one two\nthree\n  - four\n    five\n    six\n  a  one\n     two\n     \
             three\n  again  cd x && glomers test\n  ./glomers why store/echo/1\n";
         assert_eq!(fit(text, Some(10)), fitted);
+    }
+
+    #[test]
+    fn two_spaces_late_in_a_sentence_make_no_table() {
+        let fitted = fit("  the log says FATAL:  no space is left", Some(24));
+        assert_eq!(fitted, "  the log says FATAL:\n  no space is left");
     }
 
     #[test]
