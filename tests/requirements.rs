@@ -7,7 +7,7 @@
 use std::fs::OpenOptions;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Output};
 use std::{env, thread};
 
 /// Reports that the calling test is skipped, and why.
@@ -69,11 +69,18 @@ pub(crate) fn recorded_verdicts(folder: &str) -> Option<PathBuf> {
     None
 }
 
+/// [`Command::output`], or a replacement that can't disturb programs which this process supervises.
+type Runner = fn(&mut Command) -> io::Result<Output>;
+
 /// Whether a program is installed: whether it succeeds with `argument`, such as `--version`. If
 /// not, the calling test is skipped.
 pub(crate) fn is_installed(program: &str, argument: &str) -> bool {
+    is_installed_with(Command::output, program, argument)
+}
+
+pub(crate) fn is_installed_with(run: Runner, program: &str, argument: &str) -> bool {
     assert_is_ignored(program);
-    match Command::new(program).arg(argument).output() {
+    match run(Command::new(program).arg(argument)) {
         Ok(output) if output.status.success() => return true,
         Ok(output) => {
             let stderr = String::from_utf8_lossy(&output.stderr);
@@ -96,17 +103,19 @@ pub(crate) fn is_installed(program: &str, argument: &str) -> bool {
 /// # Panics
 /// If the test fails in the child process.
 pub(crate) fn ran_in_own_process() -> bool {
+    ran_in_own_process_with(Command::output)
+}
+
+pub(crate) fn ran_in_own_process_with(run: Runner) -> bool {
     const IS_ALONE: &str = "GLOMERS_TEST_IS_ALONE";
     if env::var_os(IS_ALONE).is_some() {
         return false;
     }
     let thread = thread::current();
-    let output = Command::new(env::current_exe().expect("the test program has a path"))
-        .args(["--exact", thread.name().expect("a test's thread has its name")])
-        .args(ignored_option())
-        .env(IS_ALONE, "1")
-        .output()
-        .expect("the test program starts");
+    let mut test = Command::new(env::current_exe().expect("the test program has a path"));
+    test.args(["--exact", thread.name().expect("a test's thread has its name")]);
+    test.args(ignored_option()).env(IS_ALONE, "1");
+    let output = run(&mut test).expect("the test program starts");
     // Indented, so that `make test` does not count these results a second time.
     let report = String::from_utf8_lossy(&output.stdout).replace('\n', "\n    ");
     let _ = io::stderr().write_all(&output.stderr);

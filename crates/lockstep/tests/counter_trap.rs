@@ -6,8 +6,7 @@ use std::time::Instant;
 
 use glomers_lockstep::{Output, Process, Program, share_counter_trap};
 
-use crate::requirements::ran_in_own_process;
-use crate::support::{behavior, run};
+use crate::support::{behavior, ran_in_own_process, run};
 
 #[test]
 #[expect(clippy::disallowed_methods, reason = "reading the real clock is what would crash")]

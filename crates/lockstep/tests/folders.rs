@@ -11,9 +11,9 @@ use glomers_lockstep::{Machine, Notice, Output, Process, Program};
 use rustix::fs::{XattrFlags, getxattr, setxattr};
 use tempfile::TempDir;
 
-use crate::requirements::ran_in_own_process;
 use crate::support::{
-    Run, become_ordinary_user, compile, differences, is_root, output_of, run, within_limit,
+    Run, become_ordinary_user, compile, differences, is_root, output_of, ran_in_own_process, run,
+    within_limit,
 };
 
 static RANDOM_CALLS: LazyLock<PathBuf> = LazyLock::new(|| compile("folders.c", "folders", &[]));

@@ -5,8 +5,7 @@ use std::thread;
 
 use glomers_lockstep::Program;
 
-use crate::requirements::ran_in_own_process;
-use crate::support::{compile, output_of, run};
+use crate::support::{compile, output_of, ran_in_own_process, run};
 
 fn assert_files_close_during(start_process: fn()) {
     if ran_in_own_process() {

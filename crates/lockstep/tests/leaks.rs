@@ -8,8 +8,7 @@ use glomers_lockstep::{Notice, Output, Process};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::requirements::ran_in_own_process;
-use crate::support::{behavior, children, descriptor_count, within_limit};
+use crate::support::{behavior, children, descriptor_count, ran_in_own_process, within_limit};
 
 const RUNS: usize = 200;
 

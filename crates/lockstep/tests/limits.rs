@@ -8,8 +8,8 @@ use std::os::unix::fs::MetadataExt;
 use glomers_lockstep::net::Network;
 use glomers_lockstep::{Impact, Machine, Program};
 
-use crate::requirements::{is_installed, skip};
-use crate::support::{Run, compile, go_program, is_root, run, within_limit};
+use crate::requirements::skip;
+use crate::support::{Run, compile, go_program, is_installed, is_root, run, within_limit};
 
 /// Runs a program on a private machine with a simulated network.
 fn run_on_host(program: Program) -> Run {

@@ -6,8 +6,10 @@ use std::panic::resume_unwind;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use crate::requirements::{ran_in_own_process, skip};
-use crate::support::{become_ordinary_user, enter_container, is_root, named_like_the_test};
+use crate::requirements::skip;
+use crate::support::{
+    become_ordinary_user, enter_container, is_root, named_like_the_test, ran_in_own_process,
+};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Environment {

@@ -8,8 +8,7 @@ use glomers_lockstep::{Notice, Output, Process, StepError};
 use nix::sys::resource::{Resource, setrlimit};
 
 use super::{OTHER, OWN, host};
-use crate::requirements::ran_in_own_process;
-use crate::support::{run, try_run, within_limit};
+use crate::support::{ran_in_own_process, run, try_run, within_limit};
 
 const PORT_80: SocketAddrV4 = SocketAddrV4::new(OWN, 80);
 const CLIENT: SocketAddrV4 = SocketAddrV4::new(OTHER, 4000);

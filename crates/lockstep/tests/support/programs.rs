@@ -10,7 +10,7 @@ use glomers_lockstep::Program;
 use glomers_lockstep::internal::fork_lock::spawn;
 use tempfile::TempDir;
 
-use crate::requirements::is_installed;
+use crate::requirements::{is_installed_with, ran_in_own_process_with};
 
 pub(crate) fn source(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/programs").join(name)
@@ -20,6 +20,16 @@ pub(crate) fn source(name: &str) -> PathBuf {
 pub(crate) fn output_of(command: &mut Command) -> io::Result<Output> {
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     spawn(command)?.wait_with_output()
+}
+
+/// Skips the test if the program is not installed.
+pub(crate) fn is_installed(program: &str, argument: &str) -> bool {
+    is_installed_with(output_of, program, argument)
+}
+
+/// Runs the test in a child process. Returns `false` in that process.
+pub(crate) fn ran_in_own_process() -> bool {
+    ran_in_own_process_with(output_of)
 }
 
 /// One of the behaviors in `behaviors.c`.

@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use glomers_check::{Mode, OperationKind, Validity};
+use glomers_lockstep::internal::fork_lock;
 use glomers_workbench::executor::{Executor, Finished, Job};
 use glomers_workbench::plan::{Date, FaultScript, KillStorage, Plan, numbered_nodes};
 use glomers_workbench::regressions::Regression;
@@ -24,7 +25,8 @@ fn program() -> PathBuf {
         let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/faults/node.c");
         let mut cc = Command::new("cc");
         cc.args(["-w", "-pthread", source, "-o"]).arg(directory.path().join("node"));
-        assert!(cc.status().expect("these tests need a C compiler").success());
+        let status = fork_lock::spawn(&mut cc).and_then(|mut cc| cc.wait());
+        assert!(status.expect("these tests need a C compiler").success());
         directory
     });
     BUILT.path().join("node")
