@@ -8,9 +8,7 @@ use std::thread;
 
 use glomers_lockstep::{Activity, Notice, Output, Process, Program, StartError, StepError};
 
-use crate::support::{
-    SECOND_NS, behavior, output_of, run, run_with, static_behavior, try_run, within_limit,
-};
+use crate::support::{SECOND_NS, behavior, run, run_with, static_behavior, try_run, within_limit};
 
 /// Runs a behavior, and checks its output and that it succeeds without notices.
 fn assert_prints(name: &'static str, expected: &'static str) {
@@ -173,7 +171,7 @@ fn a_32_bit_program_is_refused() {
         .unwrap();
     let mut compiler = std::process::Command::new("cc");
     compiler.args(["-m32", "-nostdlib", "-static", "-o"]).args([&file, &source]);
-    if !output_of(&mut compiler).unwrap().status.success() {
+    if !crate::support::output_of(&mut compiler).unwrap().status.success() {
         return crate::requirements::skip("the C compiler cannot build 32-bit programs");
     }
     within_limit(move || {
