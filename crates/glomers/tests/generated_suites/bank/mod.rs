@@ -48,6 +48,7 @@ impl From<CommandError> for Violation {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn no_variation_of_a_suite_causes_a_wrong_verdict() {
     let Some(bank) = Program::compile("bank") else { return };
     let seeds = cases::numbers(DEFAULT_SEEDS.end);
@@ -57,8 +58,9 @@ fn no_variation_of_a_suite_causes_a_wrong_verdict() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn batches_and_single_faults_give_the_same_rows() {
-    // The first round begins with kills, whose plan is too long for `make test`.
+    // The first round begins with kills, whose plan is too long for a default seed.
     let generate = |seed| Scenario::generate(seed + BUGS.len() as u64);
     same_rows::check_each("bank", generate, Scenario::cluster_file);
 }

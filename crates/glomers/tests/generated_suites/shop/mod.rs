@@ -56,12 +56,14 @@ enum Mismatch {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn each_bug_has_one_row_that_hides_no_other_bug() {
     let Some(shop) = Program::compile("shop") else { return };
     seeds::check_each(&shop, cases::numbers(ROUND as u64), Scenario::generate, check);
 }
 
 #[test]
+#[ignore = "takes long"]
 fn batches_and_single_faults_give_the_same_rows() {
     let generate = |seed: u64| {
         let scenario = Scenario::generate(seed);

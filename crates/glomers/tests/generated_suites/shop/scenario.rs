@@ -109,7 +109,7 @@ impl Scenario {
             format: choices.pick("format", &[Format::Tap, Format::Go, Format::Pytest]),
             variations: variations.filter(|variation| choices.one_in(3, variation)).collect(),
             faults: match choices.number("faults") % 8 {
-                // `make test` runs the first round, which must be cheap.
+                // `make test-all` runs the first round, which must be cheap.
                 _ if round == 0 => Faults::ResetsOfWrites,
                 0 => Faults::AllStrategies,
                 1 => Faults::Kills,
