@@ -77,6 +77,7 @@ fn a_correct_node_passes() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_broken_or_late_recovery_does_not_turn_off_the_crash_tests() {
     let Some(sandbox) = project() else { return };
     for (traits, code) in [

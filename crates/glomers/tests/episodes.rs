@@ -20,6 +20,7 @@ fn finds(traits: &str, keys: &str, strategy: &str, faults: &[&str]) {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_rename_fails_in_a_command() {
     finds("ignores-rename-errors", COMPACT, "disk-errors", &["at rename", "fail change"]);
 }
@@ -67,6 +68,7 @@ fn the_first_seed_finds_a_loss_or_a_crash_at_every_clean_stop() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_correct_server_survives_each_cell_and_its_excused_exits_are_listed() {
     let Some(sandbox) = project() else { return };
     describe(&sandbox, "compacts-at-stop compacts-when-idle", COMPACT, CLIENT);

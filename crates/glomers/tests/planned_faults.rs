@@ -48,6 +48,7 @@ fn a_lost_reply_is_found_shrunk_and_kept() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_planned_fault_replays_at_its_request_unless_it_was_edited() {
     let Some(sandbox) = shop("charges-twice", "") else { return };
     sandbox.glomers("sweep shop.toml --strategy points --seed 0").expect_code(1);
@@ -205,6 +206,7 @@ fn allow_failure_excuses_a_wrong_answer_only_if_it_is_listed() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn shards_and_json_have_the_same_coverage() {
     let Some(sandbox) = shop("", "") else { return };
     let ended = sweep_of(&sandbox, 8, "--format json");

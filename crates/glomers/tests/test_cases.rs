@@ -32,6 +32,7 @@ pub(crate) fn sweep(sandbox: &Sandbox, seeds: u64, options: &str) -> Ended {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn honest_errors_interrupt_cases_and_an_expected_error_hides_no_bug() {
     let keys = format!("case = './bank {{case}}'\n{API}\nfaults = ['reset']");
     let Some(sandbox) = bank("", "deposit balance", &keys) else { return };
@@ -65,6 +66,7 @@ fn honest_errors_interrupt_cases_and_an_expected_error_hides_no_bug() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn an_accepted_error_hides_no_other_answer() {
     let Some(sandbox) = bank("apologizes", "deposit", API) else { return };
     sweep(&sandbox, 2, "--store other")
@@ -97,6 +99,7 @@ fn late_work_is_no_bug_but_lost_work_is() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn leftovers_are_no_bug_and_a_clash_needs_review_once() {
     let Some(sandbox) = bank("", "session", API) else { return };
     sweep(&sandbox, 2, "").expect_code(0).expect_said(&["the session exists"]);
@@ -186,6 +189,7 @@ fn a_budget_must_last_for_each_write_and_a_pass_states_its_coverage() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_kept_fault_finds_its_request_again_and_misses_its_case() {
     let Some(sandbox) = bank("retries-resets", "balance deposit", API) else { return };
     sweep(&sandbox, 1, "").expect_code(1);

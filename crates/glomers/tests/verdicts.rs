@@ -121,6 +121,7 @@ fn facts_that_the_history_lacks_decide_for_every_command() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_restart_excuses_only_what_a_fault_explains() {
     let Some(sandbox) = project("") else { return };
     for (script, code) in [
@@ -136,6 +137,7 @@ fn a_restart_excuses_only_what_a_fault_explains() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_script_happens_in_full_or_the_run_says_what_is_missing() {
     let Some(sandbox) = project("") else { return };
     // The kill begins while the host waits for its restart.

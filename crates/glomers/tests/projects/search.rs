@@ -144,6 +144,7 @@ fn a_missing_handler_fails_under_a_light_load() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn the_failed_seed_runs_first_and_is_not_blamed_for_a_new_mistake() {
     let Some(sandbox) = waiting_node() else { return };
     let challenge = |mode: &str| {
@@ -160,6 +161,7 @@ fn the_failed_seed_runs_first_and_is_not_blamed_for_a_new_mistake() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_slow_node_passes_and_its_inconclusive_runs_are_listed() {
     let Some(sandbox) = waiting_node() else { return };
     let ended = sandbox.glomers("challenge 3a ./node --virtual --seed 1 -- warms-up");
@@ -193,6 +195,7 @@ fn without_virtual_time_the_search_says_what_it_did_not_try() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn an_interrupted_search_still_reports_the_official_test() {
     let Some(sandbox) = has_virtual_time().then(Sandbox::new) else { return };
     // Once the official run is stored, the node is busy until the signal arrives.

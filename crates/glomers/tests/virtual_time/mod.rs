@@ -259,6 +259,7 @@ fn a_race_in_a_go_program_is_found_and_reproduced_by_its_seed() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn hostile_programs_end_in_a_verdict_and_leave_nothing() {
     if !has_virtual_time() {
         return;

@@ -37,6 +37,7 @@ fn a_plain_sweep_finds_a_race_whose_kept_test_survives_a_rebuild() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn shards_stall_the_same_seeds_as_one_sweep() {
     if !has_virtual_time() {
         return;

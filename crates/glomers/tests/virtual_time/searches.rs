@@ -56,6 +56,7 @@ fn a_failed_seed_ends_early_and_is_stored_from_its_only_run() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_signal_ends_every_search_without_a_verdict() {
     if !has_virtual_time() {
         return;

@@ -52,6 +52,7 @@ fn run_with_stuck_api<'a>(project: &Project, sweep: &'a Sweep) -> &'a str {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_leak_that_needs_several_faults_is_found_and_replays() -> Result<(), CommandError> {
     let Some(project) = new_project() else { return Ok(()) };
     project.configure(&cluster_file("Leak", RESETS_AND_KILLS, Format::Tap, &independent_cases(3)));
@@ -154,6 +155,7 @@ fn a_run_in_another_case_clears_no_suspect() -> Result<(), CommandError> {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn an_abandoned_batch_has_no_verdict_until_its_suspects_do() -> Result<(), CommandError> {
     let Some(project) = new_project() else { return Ok(()) };
     let cases = "Deposit=deposit Deposit=again Deposit=third";
@@ -223,6 +225,7 @@ fn assert_constant_cost(format: Format) -> Result<(), CommandError> {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn ten_times_the_cases_need_no_more_boots_or_executions() -> Result<(), CommandError> {
     assert_constant_cost(Format::Tap)
 }

@@ -25,6 +25,7 @@ fn new_project() -> Option<Project> {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_harmless_retry_needs_review_if_the_data_is_unknown() {
     let Some(project) = new_project() else { return };
     let control = sweep(&project, Design::IdempotentRetry, &[STORE, STATE]);
