@@ -14,7 +14,7 @@ export const MAX_CHARACTERS = 16_000;
 const MAX_BYTES = 1 << 20;
 
 /** The revision of the simulator's behavior, `Plan::REVISION`. Links without one are from revision 0. */
-export const REVISION = 7;
+export const REVISION = 8;
 
 /** The fragment for a program, or null if it would be too long. */
 export function encode({ files, commands }: Draft, context: Context = {}): string | null {

@@ -7,7 +7,7 @@
 use super::Plan;
 
 /// The revision of new plans.
-pub(super) const LATEST: u32 = 7;
+pub(super) const LATEST: u32 = 8;
 
 /// A behavior that plans have from a certain revision on.
 #[derive(Debug, Clone, Copy)]
@@ -107,6 +107,10 @@ impl Behavior {
     pub(crate) const STOPPABLE_SERVERS: Self = Self::since(7);
     /// The disk of a node can fail before the node has answered `init`.
     pub(crate) const DISK_ERRORS_AT_START: Self = Self::since(7);
+
+    /// The launcher of every server listens for a clean stop, so that a run with a deploy equals
+    /// the run without it until then.
+    pub(crate) const ALWAYS_STOPPABLE: Self = Self::since(8);
 
     const fn since(revision: u32) -> Self {
         assert!(revision <= LATEST, "new plans must have every behavior");

@@ -44,7 +44,8 @@ impl Runner<'_> {
         }
         let mut faults = self.plan.batch_faults().iter().flatten().chain(self.plan.faults());
         let has_deploys = faults.any(|it| matches!(it.fault, Some(Fault::Deploy(_))))
-            || self.plan.has(Behavior::STOPPABLE_SERVERS) && !self.plan.has_test();
+            || self.plan.has(Behavior::STOPPABLE_SERVERS) && !self.plan.has_test()
+            || self.plan.has(Behavior::ALWAYS_STOPPABLE);
         self.cluster.configure(&self.plan, has_deploys, &mut self.world)?;
         self.startup_decoder = Decoder::follow(&mut self.world);
         match self.plan.cluster {
