@@ -3,7 +3,7 @@
 pub use crate::plan::cases::{CaseRequest, CaseResult, CaseVerdict, Ruling};
 pub use crate::plan::cluster_file::accepted::Accepted;
 pub use crate::plan::cluster_file::case_placeholder::CasePlaceholder;
-pub use crate::plan::cluster_file::definition::{CASE, STATE, STATE_TOO_LARGE};
+pub use crate::plan::cluster_file::definition::{CASE, STATE};
 pub use crate::plan::project::{CONFIG_FILE, project_root};
 pub use crate::plan::service::{Survey, TestRule};
 pub use crate::plan::suite::{
@@ -11,6 +11,7 @@ pub use crate::plan::suite::{
 };
 pub use crate::regressions::kept_fault::KeptFault;
 pub use crate::run::account::{Account, CommandTally};
+pub use crate::run::cluster::snapshots::StateLine;
 pub use crate::run::nemeses::script::length::fit_time_limit;
 pub use crate::run::replay::triggers::with_triggers;
 pub use crate::run::servers::command::TERMINATE;

@@ -9,7 +9,6 @@
 //! - [`document`]: TOML input files and their errors; `project`: the files around a test;
 //! - [`ClusterFile`]: real servers and their client; [`HostKind`]: what the hosts run.
 
-pub(crate) mod batch;
 pub(crate) mod cases;
 pub(crate) mod cluster_file;
 mod date;
@@ -366,12 +365,17 @@ impl Plan {
 
     /// Whether any fault is to be injected.
     pub fn has_faults(&self) -> bool {
-        !self.nemesis.is_empty() || self.nemesis_script.is_some() || self.batch().is_some()
+        !self.nemesis.is_empty() || self.nemesis_script.is_some() || self.is_batch()
     }
 
-    pub(crate) fn batch(&self) -> Option<&batch::Batch> {
-        // The constant keeps batches out of the playground's download.
-        self.test_rules.iter().find_map(TestRule::batch).filter(|_| glomers_world::HAS_SUPERVISOR)
+    /// Whether a host has the key `state`.
+    pub(crate) fn reads_state(&self) -> bool {
+        self.hosts().iter().any(|host| host.has_state)
+    }
+
+    /// See [`TestRule::Batch`].
+    pub(crate) fn is_batch(&self) -> bool {
+        self.test_rules.contains(&TestRule::Batch {})
     }
 }
 

@@ -22,9 +22,10 @@ use glomers_world::Latency;
 
 pub use self::calibration::Calibration;
 use self::kept_fault::{KeptFault, Targets};
-use self::seed::{EFFECT, Outcome, Seed, without_accepted};
+use self::seed::{DATA, EFFECT, Outcome, Seed, without_accepted};
 use crate::executor::{ExecuteError, Executor, Finished, Job};
 use crate::plan::Plan;
+use crate::plan::cases::CaseResult;
 use crate::plan::service::TestRule;
 use crate::run::CheckedPlan;
 use crate::run::replay::{Replay, ReplayError};
@@ -105,6 +106,9 @@ impl Regression {
         let profile = match TestProfile::learn(plan, executor) {
             Ok(profile) => profile,
             Err(ProbeError::Execute(error)) => return Err(error),
+            Err(ProbeError::State(reason)) => {
+                return Ok(RegressionResult::new(Validity::Unknown, reason));
+            }
             Err(ProbeError::FailsWithoutFaults(plan)) => {
                 let seed = Seed::run(plan.into_plan(), &self.failure(), executor)?;
                 return Ok(RegressionResult::of_seed(seed));
@@ -132,7 +136,9 @@ impl Regression {
     ) -> Result<RegressionResult, ExecuteError> {
         let Targets { plans, events, missing_case } = fault.targets(profile, executor)?;
         let tried = plans.len();
-        let result = search_among(plans, &self.failure(), executor)?.map(RegressionResult::of_seed);
+        let decisive = search_among(plans, &self.failure(), executor)?;
+        let remark = decisive.as_ref().and_then(|seed| seed.other_effect.clone());
+        let result = decisive.map(RegressionResult::of_seed);
         let (validity, sentence) = match (result, missing_case) {
             (Some(result), _) if result.validity != Validity::Valid => return Ok(result),
             (_, Some(case)) => (
@@ -143,7 +149,12 @@ impl Regression {
             ),
             (None, None) => (Validity::Unknown, format!("There are no {fault} anymore.")),
             (Some(_), None) => {
-                (Validity::Valid, format!("Tried the fault at {tried} of {events} {fault}."))
+                let remark =
+                    remark.map(|it| format!(" Another effect remains: {it}.")).unwrap_or_default();
+                (
+                    Validity::Valid,
+                    format!("Tried the fault at {tried} of {events} {fault}.{remark}"),
+                )
             }
         };
         Ok(RegressionResult::new(validity, sentence))
@@ -271,7 +282,8 @@ fn search_among(
     let run = |plan, executor: &Executor<'_>| Seed::run(plan, kept, executor);
     executor.for_each(plans, run, |seed| {
         let is_found = seed.outcome == Outcome::SameFailure;
-        if decisive.as_ref().is_none_or(|known| seed.outcome < known.outcome) {
+        let rank = |seed: &Seed| (seed.outcome, seed.other_effect.is_none());
+        if decisive.as_ref().is_none_or(|known| rank(&seed) < rank(known)) {
             decisive = Some(seed);
         }
         if is_found { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
@@ -344,12 +356,18 @@ pub fn fails(conclusion: &Conclusion) -> bool {
     conclusion.is_aborted || (kept_failure(conclusion).is_some() && !conclusion.is_inconclusive())
 }
 
-/// An effect on data that needs review counts as a failure, since keeping it declares it a bug.
+/// An effect on data that needs review counts as a failure, since keeping it declares it a bug. Its
+/// tables and fields tell it from the other effects of the same fault.
 pub(crate) fn kept_failure(run: &Conclusion) -> Option<Failure> {
     let test = &run.facts.account.test;
-    let mut results = test.failures().map(|failure| &failure.result).chain(&test.unseen);
-    let has_effect = results.any(|result| result.counts() && result.effect().is_some());
-    run.failure.clone().or_else(|| has_effect.then(|| Failure::of(&[EFFECT])))
+    let results = test.failures().map(|failure| &failure.result).chain(&test.unseen);
+    let effect = results.filter(|result| result.counts()).find_map(CaseResult::effect);
+    let failure = run.failure.clone().or_else(|| effect.map(|_| Failure::of(&[EFFECT])))?;
+    let Some(effect) = effect.filter(|effect| !effect.differences.is_empty()) else {
+        return Some(failure);
+    };
+    let data = effect.names().map(|name| format!("{DATA}{name}"));
+    Some(Failure::from(Vec::from_iter(failure.signs().iter().cloned().chain(data))))
 }
 
 /// Whether a run is valid, or served all its operations but is too short for the checker.

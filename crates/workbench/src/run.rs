@@ -15,7 +15,6 @@
 //! - [`replay`]: a run as an editable list of its choices.
 
 pub(crate) mod account;
-pub(crate) mod batch;
 pub(crate) mod cancel;
 mod checked_plan;
 mod clients;

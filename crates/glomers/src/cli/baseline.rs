@@ -1,6 +1,7 @@
 //! Reports a test program that fails before `test` or `sweep` injects any fault.
 
 use glomers_check::Validity;
+use glomers_protocol::text::escape;
 use glomers_workbench::internal::ProbeError;
 
 use super::error::CliError;
@@ -17,6 +18,7 @@ pub(super) fn report(
 ) -> Result<ExitStatus, CliError> {
     let plan = match error {
         ProbeError::FailsWithoutFaults(plan) => plan,
+        ProbeError::State(problem) => return Err(CliError::Arguments(escape(&problem).into())),
         ProbeError::Execute(error) => return Err(error.into()),
     };
     let (report, mut results) = (settings.record(&plan)?, RunResults::default());

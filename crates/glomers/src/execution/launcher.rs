@@ -6,7 +6,7 @@
 //! - `process`: a server or a task, and its output;
 //! - `tasks`: runs tasks on request;
 //! - `cases`: reads the results of a test's cases;
-//! - `records`: hashes the data that a store prints;
+//! - `records`: passes on the data that a store prints;
 //! - `failure`: finds the message in the output of a failed test.
 
 mod cases;

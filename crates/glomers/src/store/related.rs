@@ -39,6 +39,12 @@ pub(crate) struct Sweep {
     pub(crate) state: Option<String>,
     /// How much of its plan it has tried, as a sentence.
     pub(crate) tried: Option<String>,
+    /// A sentence on each gap in its judgment of the data.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) not_judged: Vec<String>,
+    /// The tables and fields whose differences it has ignored, with the reasons.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) ignored: Vec<(String, String)>,
     #[serde(default)]
     pub(crate) grids: Vec<Grid>,
     #[serde(default)]

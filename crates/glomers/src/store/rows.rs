@@ -58,11 +58,7 @@ impl LatestRows {
     fn is_part_of(&self, other: &Self) -> bool {
         let path = |rows: &Self| fs::canonicalize(&rows.cluster).ok();
         let is_within = other.seeds.start <= self.seeds.start && self.seeds.end <= other.seeds.end;
-        // The suspects of a batch have seeds outside the range of their sweep.
-        let has_row = |seed| other.rows.iter().any(|row| row.seeds.contains(&seed));
-        path(self) == path(other)
-            && self.seeds != other.seeds
-            && (is_within || self.seeds.clone().all(has_row))
+        path(self) == path(other) && self.seeds != other.seeds && is_within
     }
 
     /// The rows of the wider sweep that have seeds outside this one, with their numbers there.

@@ -2,6 +2,7 @@
 
 mod assertion;
 mod cause;
+mod data;
 mod ruling;
 #[cfg(test)]
 pub(crate) mod samples;
@@ -14,6 +15,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use self::assertion::Assertion;
 pub(crate) use self::cause::{Cause, Effect, Extent, Write, WriteOutcome};
+pub(crate) use self::data::{DataCheck, Deviation, Difference, Gap, IgnoredData, Variation};
 pub use self::ruling::Ruling;
 pub(crate) use self::ruling::{FailureId, Flaw, Reason};
 pub(crate) use self::template::Template;

@@ -5,7 +5,6 @@ use std::time::Duration;
 use glomers_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::batch::{Batch, Sequence, Target};
 use super::cases::CaseResult;
 
 /// What the seeds of a sweep are planned from.
@@ -26,14 +25,15 @@ pub struct Survey {
     /// Those that may have sent requests, at times that the results don't show.
     #[serde(default)]
     pub(crate) shared_cases: Vec<String>,
-    #[serde(default)]
-    pub(crate) sequence: Sequence,
     /// A sentence on each cap that the probe has reached.
     #[serde(default)]
     pub(crate) caps: Vec<String>,
     /// The data on which the effect of a fault is not judged, with the reasons.
     #[serde(default)]
     pub(crate) blind_spots: Vec<String>,
+    /// Whether no key `state` shows any of the test's writes.
+    #[serde(default)]
+    pub(crate) has_constant_state: bool,
 }
 
 impl Survey {
@@ -98,16 +98,11 @@ pub(crate) struct Context {
     pub(crate) writing_occurrence: Option<usize>,
     /// Whether it belongs to a handshake, or to a fixture that all cases have.
     pub(crate) is_routine: bool,
-    /// Whether it belongs to a handshake that occurs only once.
-    #[serde(default)]
-    pub(crate) is_only_handshake: bool,
     /// Whether its case sleeps, as one does that waits for background work.
     #[serde(default)]
     pub(crate) has_sleep: bool,
     /// How long its receiver is silent before the reply, and its sender after it.
     pub(crate) silences: [Duration; 2],
-    /// How a batch finds its planned occurrence.
-    pub(crate) target: Option<Target>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -150,7 +145,7 @@ pub enum TestRule {
     /// This is the hash of an error that a case gets without faults, or of an entry that a case
     /// logs although it passes.
     Expects(u32),
-    /// This is the hash of a message with which a case reports a failed request.
+    /// In revisions 6 and 7: the hash of a message with which a case reports a failed request.
     Honest(u32),
     /// The ruling on a failure, in a plan that an earlier version has stored. A replay follows it,
     /// in order to have the recorded history. A regression test does not.
@@ -167,24 +162,21 @@ pub enum TestRule {
     CutOff(Duration),
     /// An execution has this timeout instead of the file's.
     Timeout(Duration),
-    /// At this time, the key `state` reads the data of this host.
-    ReadsState(Duration, NodeId),
-    /// The run stops at this time, even during an execution.
-    EndsAt(Duration),
+    /// From this time on, nothing is delivered on the test's connections to its own host.
+    Withheld(Duration),
+    /// At this time, the key `state` reads the data of each store. The last reading ends the run.
+    ReadsState(Duration),
     /// This number changes the seeds of the programs, but not those of the network and the faults.
     Reseeded(u32),
-    /// The run aims these faults, and executes the test as often as they need.
-    Batch(Batch),
+    /// In revision 7: the run has aimed several planned faults itself. Only its replay can be
+    /// executed, whose script has the times of those faults.
+    Batch {},
     /// Each case of an execution may have a fault. So the test stands still while a server
     /// restarts, and the traffic is divided at the likely boundaries of the cases.
     FaultPerCase,
 }
 
 impl TestRule {
-    pub(crate) fn batch(&self) -> Option<&Batch> {
-        if let Self::Batch(batch) = self { Some(batch) } else { None }
-    }
-
     /// The case that the run is about.
     pub(crate) fn case(&self) -> Option<&String> {
         if let Self::Only(case) | Self::AimsAt(case) = self { Some(case) } else { None }

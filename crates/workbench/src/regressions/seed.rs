@@ -6,7 +6,8 @@ use glomers_node::Time;
 
 use crate::executor::{ExecuteError, Executor};
 use crate::plan::Plan;
-use crate::plan::cluster_file::accepted::Tracing;
+use crate::plan::cases::CaseVerdict;
+use crate::plan::cluster_file::accepted::{Accepted, Tracing};
 use crate::run::CheckedPlan;
 use crate::search::judge::{Run, judge_plan};
 use crate::search::sweep::{SeedResult, Verdict};
@@ -14,6 +15,8 @@ use crate::verdict::Failure;
 
 /// The kind of a kept effect on data that no assertion has proven wrong.
 pub(super) const EFFECT: &str = "effect";
+/// The start of a kind that names a table or a field of the kept effect.
+pub(super) const DATA: &str = "data: ";
 
 /// A seed that has run.
 pub(super) struct Seed {
@@ -21,6 +24,8 @@ pub(super) struct Seed {
     pub(super) outcome: Outcome,
     pub(super) sentence: String,
     pub(super) virtual_time: Duration,
+    /// The first difference of an effect that is not the kept one, and so does not count.
+    pub(super) other_effect: Option<String>,
 }
 
 /// What a seed says about a kept failure. A search has the first of these that any seed has.
@@ -44,6 +49,31 @@ pub(super) fn without_accepted(result: SeedResult, plan: &Plan) -> SeedResult {
     result.accept(&file.accepted, tracing)
 }
 
+/// Leaves out the effects that no assertion has seen, and that lack any of the kept tables and
+/// fields. A harmless counter may remain when its row's defect is fixed.
+fn without_other_effects(
+    result: SeedResult,
+    kept: &Failure,
+    plan: &Plan,
+) -> (SeedResult, Option<String>) {
+    let mut names = Vec::from_iter(kept.signs().iter().filter_map(|it| it.strip_prefix(DATA)));
+    if names.is_empty() {
+        return (result, None);
+    }
+    let accepted = plan.cluster.as_ref().map_or(&[][..], |file| &file.accepted);
+    names.retain(|name| !accepted.iter().any(|entry| entry.covers_data(name)));
+
+    let (mut entries, mut first) = (Vec::new(), None);
+    for case in result.cases.iter().filter(|case| case.counts() && case.message.is_empty()) {
+        let Some(effect) = case.effect() else { continue };
+        if !names.iter().all(|kept| effect.names().any(|name| name == *kept)) {
+            entries.push(Accepted::of_failures(&[(case, &case.template())], CaseVerdict::Review));
+            first = first.or(effect.differences.first().map(ToString::to_string));
+        }
+    }
+    (result.accept(&entries, Tracing::Done), first)
+}
+
 impl Seed {
     pub(super) fn run(
         plan: Plan,
@@ -54,6 +84,10 @@ impl Seed {
         // A kept test does not record who chose its load.
         let result = without_accepted(SeedResult::of(seed, &judged, false), &judged.run().plan);
         let Run { plan, conclusion: run, .. } = judged.into_run();
+        let (result, other_effect) = without_other_effects(result, kept, &plan);
+        let kept = &Failure::from(Vec::from_iter(
+            kept.signs().iter().filter(|it| !it.starts_with(DATA)).cloned(),
+        ));
         let is_missed = plan.load.is_planned && run.facts.account.has_missed_trigger();
         let has_effect = result.cases.iter().any(|case| case.counts() && case.effect().is_some());
         let outcome = match &result.failure {
@@ -69,6 +103,6 @@ impl Seed {
         let virtual_time = run.ended_at.since(Time::ZERO);
         let sentence =
             result.omission.filter(|_| outcome == Outcome::Missed).unwrap_or(result.sentence);
-        Ok(Self { plan, outcome, sentence, virtual_time })
+        Ok(Self { plan, outcome, sentence, virtual_time, other_effect })
     }
 }

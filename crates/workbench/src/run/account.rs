@@ -2,16 +2,15 @@
 //! were followed by a restart. Times count from the start of the first host.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
 use glomers_world::internal::data_files::{DiscardedFile, RecoveredFile};
 use serde::{Deserialize, Serialize};
 
-use super::batch::BatchRecord;
 use super::requests::{Entry, Exchange};
 use super::test_host::TestRecord;
-use crate::plan::cases::Flaw;
 use crate::plan::episodes::Outcome;
 
 /// A start has failed if the host exits with an error within this time.
@@ -64,8 +63,6 @@ pub struct Account {
     pub(crate) snapshots: Vec<Snapshot>,
     #[serde(skip)]
     pub(crate) test: TestRecord,
-    #[serde(skip)]
-    pub(crate) batch: BatchRecord,
     /// What became of each episode that has begun.
     #[serde(skip)]
     pub(crate) episodes: Vec<Outcome>,
@@ -74,17 +71,26 @@ pub struct Account {
 /// The log of each host that is a process, and its length before the run.
 pub(crate) type Logs = Vec<(NodeId, PathBuf, u64)>;
 
-/// The hash of one line of a store's data.
-pub(crate) type Record = u64;
-
 /// The data of one store at one time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Snapshot {
     pub(crate) host: NodeId,
     /// As planned, counted from the first operation.
     pub(crate) at: Duration,
+    /// The time on the host's clock at its end.
+    pub(crate) unix_time: Duration,
     /// Sorted.
-    pub(crate) records: Result<Vec<Record>, Flaw>,
+    pub(crate) lines: Result<Arc<[String]>, StateError>,
+}
+
+/// Why a snapshot has no data. It displays as the rest of a sentence about the command `state`.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum StateError {
+    #[error("prints more than 50,000 lines or 16 MiB. Leave out the tables that never change.")]
+    TooLarge,
+    /// With the last line of its output.
+    #[error("fails without any fault: {}", .0.as_deref().unwrap_or("it prints nothing."))]
+    Failed(Option<String>),
 }
 
 /// What a supervised host has done with its own files.

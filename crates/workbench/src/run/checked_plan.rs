@@ -86,7 +86,6 @@ pub struct CheckedPlan {
     plan: Plan,
     definition: &'static Definition,
     faults: Vec<Statement>,
-    batch_faults: Vec<Vec<Statement>>,
     /// For the replay of a recorded run, the entries of the nemesis in that run's history.
     pub(super) recorded_steps: Vec<Operation>,
 }
@@ -100,9 +99,6 @@ impl CheckedPlan {
         let definition = workloads::of(&plan)?;
         check_values(&plan)?;
         let faults = script::of_plan(&plan)?;
-        let batch = plan.batch().into_iter().flat_map(|batch| &batch.faults);
-        let batch_faults =
-            batch.map(|fault| script::in_plan(&fault.script, &plan)).collect::<Result<_, _>>()?;
         for (name, value) in plan.settings.entries() {
             find_setting(name, &plan)?.check(value)?;
         }
@@ -112,7 +108,7 @@ impl CheckedPlan {
         if plan.has_tcp() {
             check_addresses(&plan, &faults)?;
         }
-        Ok(Self { definition, faults, batch_faults, plan, recorded_steps: Vec::new() })
+        Ok(Self { definition, faults, plan, recorded_steps: Vec::new() })
     }
 
     /// Checks a plan on behalf of a function that accepts an unchecked one.
@@ -122,11 +118,6 @@ impl CheckedPlan {
     #[track_caller]
     pub(crate) fn or_panic(plan: &Plan) -> Self {
         Self::new(plan.clone()).unwrap_or_else(|error| panic!("this plan is invalid: {error}"))
-    }
-
-    /// The statements of each fault of its batch.
-    pub(crate) fn batch_faults(&self) -> &[Vec<Statement>] {
-        &self.batch_faults
     }
 
     /// The definition of its workload.

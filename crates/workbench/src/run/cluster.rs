@@ -10,7 +10,7 @@ mod hardware;
 mod host;
 mod machines;
 mod membership;
-mod snapshots;
+pub(crate) mod snapshots;
 mod startup;
 
 use std::cell::RefCell;

@@ -284,8 +284,7 @@ impl Nemesis {
             heal_at,
             calm_at,
             ends_script,
-            time_limit: (plan.has(Behavior::ORDERED_HEALING) && plan.batch().is_none())
-                .then(|| Time::ZERO + plan.time_limit),
+            time_limit: plan.has(Behavior::ORDERED_HEALING).then(|| Time::ZERO + plan.time_limit),
             is_replay: plan.operations.is_some(),
             ..Self::default()
         }

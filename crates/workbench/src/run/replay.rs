@@ -105,7 +105,7 @@ pub enum ReplayError {
 impl Replay {
     /// Makes a replay of a plan, without random operations and random faults.
     pub(crate) fn new(mut plan: Plan) -> Result<Self, PlanError> {
-        plan.test_rules.retain(|rule| rule.batch().is_none());
+        plan.test_rules.remove(&TestRule::Batch {});
         // The failures of a test are judged again, with the time that its sweep has allowed.
         let waits_for_recovery =
             plan.load.waits_for_recovery && plan.test_rules.contains(&TestRule::Lenient);
@@ -139,8 +139,8 @@ impl Replay {
             |operation: &PlannedOperation| operation.extra.iter().any(|(name, _)| name == "final?");
         let mut operations = PlannedOperation::of_history(history, plan.concurrency);
         // A batch has no time limit, but ends when its faults have.
-        let time_limit = match (plan.batch(), operations.iter().find(|it| is_final(it))) {
-            (None, _) => plan.time_limit,
+        let time_limit = match (plan.is_batch(), operations.iter().find(|it| is_final(it))) {
+            (false, _) => plan.time_limit,
             (_, Some(first)) => first.at.saturating_sub(plan.recovery),
             (_, None) => Duration::from_nanos(history.last().map_or(0, |last| last.time_ns) + 1),
         };
@@ -193,9 +193,9 @@ impl Replay {
         &self.plan
     }
 
-    /// The random test that found the run, if that is known.
+    /// The random test that found the run, if that is known. A batch can't be executed again.
     pub(crate) fn origin(&self) -> Option<Plan> {
-        let origin = *self.origin.clone()?;
+        let origin = *self.origin.clone().filter(|origin| !origin.is_batch())?;
         Some(Plan {
             nodes: self.plan.cluster.as_ref().and_then(ClusterFile::nodes).unwrap_or(origin.nodes),
             cluster: self.plan.cluster.clone(),

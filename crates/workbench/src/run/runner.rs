@@ -4,7 +4,6 @@
 //! Real and virtual time differ only in the hosts of the nodes.
 
 mod account;
-mod batch;
 mod failures;
 mod history;
 mod startup;
@@ -22,7 +21,6 @@ use glomers_protocol::NodeId;
 use glomers_world::internal::{end_long_tail, work};
 use glomers_world::{ClockKind, DeliveryOrder, ExitReport, World};
 
-use self::batch::BatchState;
 use super::CheckedPlan;
 use super::cancel::Cancel;
 use super::clients::Clients;
@@ -53,7 +51,6 @@ pub struct Runner<'a> {
     clients: Clients,
     nemesis: Nemesis,
     test: Option<TestHost>,
-    batch: BatchState,
     requests: Option<RequestLog>,
     snapshots: Option<SnapshotReader>,
     /// Reads the traffic before the first operation.
@@ -150,7 +147,6 @@ impl<'a> Runner<'a> {
             clients: Clients::new(&plan),
             nemesis: Nemesis::default(),
             test: None,
-            batch: BatchState::default(),
             requests: None,
             snapshots: None,
             startup_decoder: Rc::default(),
@@ -232,10 +228,7 @@ impl<'a> Runner<'a> {
         self.start_nodes()?;
         self.set_up_nodes()?;
         let mut generator = self.generator();
-        match self.plan.batch().cloned() {
-            Some(batch) => self.run_batch(&batch, &mut generator)?,
-            None => self.operate(&mut generator)?,
-        }
+        self.operate(&mut generator)?;
         self.nemesis.end_script(self.elapsed());
         self.drain(&mut generator, false)?;
         if self.plan.liveness.is_zero() {
@@ -350,7 +343,8 @@ impl<'a> Runner<'a> {
         let is_spent = self.max_work.is_some_and(|max| work(&self.world) > max)
             && self.reported_assertions == 0
             && !self.observer.has_failed();
-        if is_spent || self.stop_at.is_some_and(|at| at <= self.elapsed()) {
+        let has_read_data = self.snapshots.as_ref().is_some_and(SnapshotReader::is_done);
+        if is_spent || has_read_data || self.stop_at.is_some_and(|at| at <= self.elapsed()) {
             return Err(Stop::Early(Ending::Interrupted { signal: 0 }));
         }
         let has_failed = match self.plan.has(Behavior::DEFERRED_FAIL_FAST) {
@@ -415,7 +409,9 @@ impl<'a> Runner<'a> {
                 until = until.min(at);
             }
         }
-        self.await_restarts();
+        if let Some(test) = &mut self.test {
+            test.await_restart(&self.cluster, &mut self.world);
+        }
         let stop = self.stop_at.filter(|at| *at > self.elapsed()).map(|at| self.in_world(at));
         let restart = self.cluster.next_restart();
         let of_test = self.test.as_ref().and_then(TestHost::due);

@@ -12,6 +12,8 @@ mod digest;
 mod hold;
 mod record;
 mod restraint;
+#[cfg(test)]
+pub(crate) mod samples;
 mod screening;
 mod spans;
 mod traffic;
@@ -33,12 +35,13 @@ pub(crate) use self::record::{CaseFailure, CaseRun, TestRecord, likely_case};
 use self::restraint::Restraint;
 use self::traffic::ExecutionTraffic;
 pub(crate) use self::traffic::TEARDOWN;
+use super::cluster::Cluster;
 use crate::plan::cluster_file::definition::TestOptions;
 use crate::plan::service::TestRule;
 use crate::plan::suite::{SuiteEnd, SuiteReport};
 use crate::plan::{Kind, Plan};
 use crate::workloads::test_program::CLOSED_PORT;
-use crate::workloads::test_program::completion::{Requests, failures_entry};
+use crate::workloads::test_program::completion::failures_entry;
 
 pub(super) struct TestHost {
     contact: Rc<RefCell<Contact>>,
@@ -119,24 +122,11 @@ impl TestHost {
         self.holds.act(world);
     }
 
-    /// Holds the test for as long as a server `is_restarting`. Call it before each turn.
-    pub(super) fn await_restart(&mut self, is_restarting: bool, world: &mut World) {
-        self.holds.await_restart(is_restarting, world);
-    }
-
-    /// Whether the last request of the execution in progress has failed.
-    pub(super) fn has_failed_request(&self, world: &World) -> bool {
-        self.contact.borrow().requests(self.ended_at, world.now()) == Requests::LastFailed
-    }
-
-    /// Whether the test waits for a reply on any other connection.
-    pub(super) fn waits_beside(&self, connection: Option<u64>) -> bool {
-        self.contact.borrow().waiting().any(|other| Some(other) != connection)
-    }
-
-    /// The executions that have ended.
-    pub(super) fn record(&self) -> &TestRecord {
-        &self.record
+    /// In the replay of a batch, holds the test while a server restarts. Call it before each turn.
+    pub(super) fn await_restart(&mut self, cluster: &Cluster, world: &mut World) {
+        if self.rules.contains(&TestRule::FaultPerCase) {
+            self.holds.await_restart(cluster.is_restarting(world), world);
+        }
     }
 
     /// Processes an entry of the history. To a failed execution, it adds what happened to its

@@ -29,14 +29,12 @@ use std::ops::ControlFlow;
 use glomers_check::Validity;
 use glomers_world::HAS_SUPERVISOR;
 
-pub(crate) use self::baselines::Baselines;
-pub(crate) use self::controls::validity_without_cases;
+pub(crate) use self::baselines::{Baselines, reseeded, with_readings};
 use self::controls::{Choice, Evidence, blame};
-pub(crate) use self::effects::EffectScreen;
 pub(crate) use self::policy::{LONG_RECOVERY, Policy, without_faults};
 use self::runs::Runs;
 use crate::executor::{ExecuteError, Executor, Job};
-use crate::plan::cases::{CaseResult, CaseVerdict, Flaw, Reason, Ruling};
+use crate::plan::cases::{CaseResult, CaseVerdict, DataCheck, Flaw, Reason, Ruling};
 use crate::plan::service::TestRule;
 use crate::plan::{ClusterFile, Plan};
 use crate::run::CheckedPlan;
@@ -58,6 +56,8 @@ pub struct Run<T> {
 pub(crate) struct Judged<T> {
     run: Run<T>,
     replacement: Option<Replacement>,
+    /// `None` unless the run has one planned fault, and a host has the key `state`.
+    data: Option<DataCheck>,
 }
 
 /// Why another run has taken the place of the first.
@@ -100,14 +100,15 @@ pub(crate) fn judge_with<T>(
         }
         _ => (first, None),
     };
+    let mut data = None;
     if run.needs_experiments() {
         let experiment = |plan| Ok(execute(plan)?.conclusion.facts.account);
         let Run { plan, conclusion, .. } = &mut run;
         let (own, mut runs) = (Baselines::new(Plan::clone(plan)), Runs::new(&experiment));
         let baselines = baselines.unwrap_or(&own);
-        rulings::add_rulings(plan, conclusion, policy.recovery(plan), baselines, &mut runs)?;
+        data = rulings::add_rulings(plan, conclusion, policy.recovery(plan), baselines, &mut runs)?;
     }
-    Ok(Judged { run, replacement })
+    Ok(Judged { run, replacement, data })
 }
 
 /// Runs a plan, and judges it by its own policy.
@@ -150,7 +151,7 @@ fn judge_clash<T>(
     let failures = run.conclusion.facts.account.test.failures();
     let rulings = failures.map(|it| Ruling::new(it.id, reason)).collect();
     run.conclusion.add_rulings(&run.plan, rulings);
-    Ok(Judged { run, replacement: None })
+    Ok(Judged { run, replacement: None, data: None })
 }
 
 /// Whether the test may fail under overlap. Files before version 4 keep that permission, for tests
@@ -174,6 +175,10 @@ impl<T> Judged<T> {
 
     pub(crate) fn into_run(self) -> Run<T> {
         self.run
+    }
+
+    pub(crate) fn data(&self) -> Option<&DataCheck> {
+        self.data.as_ref()
     }
 
     pub(crate) fn replacement(&self) -> Option<&Replacement> {
@@ -215,7 +220,7 @@ impl<T> Run<T> {
         // The constant keeps the experiments out of the playground's download.
         HAS_SUPERVISOR
             && self.plan.test_rules.contains(&TestRule::Lenient)
-            && facts.rulings.iter().all(|ruling| ruling.reason == Reason::JudgedAlone)
+            && facts.rulings.is_empty()
             && (facts.account.test.failures().any(CaseFailure::is_open)
                 || rulings::has_visible_effect(&self.plan, &facts.account))
     }

@@ -133,8 +133,6 @@ fn choose(
         for (repetition, &group) in same.iter().step_by(same.len().div_ceil(MAX_CASES)).enumerate()
         {
             groups[group].context.is_routine = is_fixture || is_handshake;
-            groups[group].context.is_only_handshake =
-                is_handshake && same.len() == 1 && groups[group].indices.len() == 1;
             groups[group].context.repetition = repetition;
             chosen.push((repetition, group));
         }

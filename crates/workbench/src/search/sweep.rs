@@ -6,7 +6,7 @@
 //! - `limits`: what the user has decided; `probe`: what the system has; `promise`: what it must
 //!   survive; `setup`: these together;
 //! - `strategies`: the table of the ways to look for bugs; `turn` and `swarm`: their shared steps;
-//! - `batch`: a seed whose planned faults share their boots; `backlog`: the unfinished seeds;
+//! - `backlog`: the seeds whose failed runs have no verdict yet;
 //! - `behavior`: what a run did, as a set of features, and an estimate of what is still unseen;
 //! - `goals`: the nodes' assertions that must hold in at least one run;
 //! - `cases`: the verdicts on a test program's cases; `problems`: a seed's other failures;
@@ -19,7 +19,6 @@
 
 pub(crate) mod acceptance;
 pub(crate) mod backlog;
-mod batch;
 mod behavior;
 pub(crate) mod campaign;
 pub(crate) mod cases;
@@ -73,7 +72,7 @@ use crate::workloads::test_program::ALLOWED_FAILURES;
 
 /// Increases whenever the same options and seed give a different run or verdict than in an earlier
 /// release. Results of different generations must not be counted together.
-pub const GENERATION: u32 = 6;
+pub const GENERATION: u32 = 7;
 
 /// The outcome of one run of a sweep.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

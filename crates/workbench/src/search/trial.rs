@@ -1,24 +1,29 @@
 //! One planned fault, and the run that injects it.
 
-use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
 
-use crate::plan::batch::{BatchFault, Target};
 use crate::plan::cases::CaseVerdict;
 use crate::plan::cluster_file::TEST;
 use crate::plan::service::{Point, PointKind, Survey, TestRule};
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, Load, OperatorCommand, Plan, PlannedHost, PlannedOperation};
 use crate::run::account::{Account, Omission};
-use crate::run::nemeses::{KILL, OPERATOR};
-use crate::run::requests::{Entry, RETRY_WINDOW};
+use crate::run::nemeses::OPERATOR;
+use crate::run::requests::RETRY_WINDOW;
+use crate::workloads;
 use crate::workloads::test_program::execution;
+
+/// The seed of the run in which the probe finds the points.
+pub(super) const PROBE_SEED: u64 = 0;
 
 /// How long a host is down, unless the trial is an outage. Random faults last up to twice as long.
 pub(super) const DOWNTIME: Duration = Duration::from_secs(1);
+/// So many errors exhaust most pools of connections.
+pub(super) const ERRORS_OF_LEAK: usize = 32;
+
 /// How much later than expected a point may occur, besides taking twice as long.
 const SLACK: Duration = Duration::from_secs(1);
 /// How often the executions of an overlap start together.
@@ -42,9 +47,6 @@ pub(super) struct Trial {
     /// Whether the retries of a lost request are lost too.
     pub(super) loses_retries: bool,
     pub(super) pass: Pass,
-    /// Whether a batch must first reset the connections of its point, so that they are opened
-    /// again.
-    pub(super) needs_reconnection: bool,
 }
 
 /// The parts of a sweep's plan, the likeliest first.
@@ -75,6 +77,14 @@ pub(super) enum Action {
         kind: Outage,
         hosts: Vec<NodeId>,
         lasts: Duration,
+    },
+    /// Every other one of these requests is lost, during this many executions on one boot. Some
+    /// state leaks with each error.
+    RepeatedLosses {
+        src: NodeId,
+        dest: NodeId,
+        requests: Vec<String>,
+        executions: usize,
     },
     /// No fault, but this many concurrent executions.
     Overlap(usize),
@@ -114,15 +124,7 @@ impl Trial {
     pub(super) fn new(action: Action, point: Option<&Point>, duration: Duration) -> Self {
         let occurrence = point.map_or(0, Point::planned_occurrence);
         let point = point.cloned();
-        Self {
-            action,
-            point,
-            occurrence,
-            duration,
-            loses_retries: false,
-            pass: Pass::Rest,
-            needs_reconnection: false,
-        }
+        Self { action, point, occurrence, duration, loses_retries: false, pass: Pass::Rest }
     }
 
     /// The cases that may reach its point alone. A busy outage has to fail many.
@@ -131,41 +133,6 @@ impl Trial {
             (Action::Outage { kind: Outage::Busy(_), .. }, _) | (_, None) => &[],
             (_, Some(point)) if point.context.is_shared => &survey.shared_cases,
             (_, Some(point)) => point.context.case.as_slice(),
-        }
-    }
-
-    pub(super) fn target(&self) -> Option<&Target> {
-        self.point.as_ref()?.context.target.as_ref().filter(|_| !self.needs_reconnection)
-    }
-
-    /// The hosts that it restarts.
-    pub(super) fn restarted(&self) -> BTreeSet<&NodeId> {
-        let own = match (&self.action, &self.point) {
-            (Action::Outage { kind, hosts, .. }, _) if kind.name() == KILL => &hosts[..],
-            (Action::KillWaiting { host, .. }, _)
-            | (Action::CutPower, Some(Point { dest: host, .. }))
-            | (Action::Deploy, Some(Point { kind: PointKind::Sync, dest: host, .. }))
-            | (Action::KillSender | Action::Deploy, Some(Point { src: host, .. })) => {
-                std::slice::from_ref(host)
-            }
-            _ => &[],
-        };
-        own.iter().chain(self.first_kill()).collect()
-    }
-
-    /// Its fault, for a run in which the count of its request is not known in advance.
-    pub(super) fn in_batch(&self, plan: &Plan) -> BatchFault {
-        let (mut relative, target) = (self.clone(), self.target().cloned());
-        if let Some((point, target)) = relative.point.as_mut().zip(target.as_ref()) {
-            point.occurrences = vec![(1 + target.earlier_syncs, Duration::ZERO)];
-        }
-        let first_kill = self.first_kill().map(|host| kill_midway(host, self.duration));
-        let reconnected = self.point.as_ref().filter(|_| self.needs_reconnection);
-        let reset =
-            reconnected.map(|Point { src, dest, .. }| format!("at 0s reset {src} from {dest}\n"));
-        BatchFault {
-            script: first_kill.or(reset).unwrap_or_default() + &relative.script(plan),
-            target,
         }
     }
 
@@ -198,12 +165,18 @@ impl Trial {
             (plan.concurrency, plan.time_limit) = (count, 2 * self.duration + SLACK);
             return plan;
         }
+        if let Action::RepeatedLosses { executions, .. } = self.action {
+            plan.operations = Some(vec![execution(0); executions]);
+            plan.nemesis_script = Some(FaultScript::new(self.script(base)));
+            plan.time_limit = (2 * self.duration + SLACK) * executions as u32;
+            return plan;
+        }
         let first_kill = self.first_kill().map(|host| kill_midway(host, self.duration));
         let expected = self.aim().map_or(self.duration, |(_, at)| at);
-        // A request of the second execution may differ from all of the first.
+        // The probe may have seen the point in a second execution.
         let is_late = self.point.is_some() && expected >= self.duration && first_kill.is_none();
-        if is_late && !base.test_options().runs_once {
-            plan.operations = Some(vec![execution(0); 2]);
+        if is_late && let Some(probe) = workloads::baseline(base) {
+            plan.operations = probe.operations;
         }
         plan.nemesis_script =
             Some(FaultScript::new(first_kill.unwrap_or_default() + &self.script(base)));
@@ -232,14 +205,6 @@ impl Trial {
             plan.test_rules.insert(TestRule::Fragile);
         }
         plan
-    }
-
-    /// Aims at an occurrence of the point among these requests, which may be on other hosts.
-    pub(super) fn aim_again(&mut self, hosts: &[PlannedHost], requests: &[Entry]) -> Option<()> {
-        let found = self.point.as_ref()?.counterpart(hosts, requests, &[]);
-        self.occurrence = found.as_ref().and_then(|it| it.context.writing_occurrence).unwrap_or(0);
-        self.point = found.map(Some).or(self.outage().map(|_| None))?;
-        Some(())
     }
 
     /// The trial for a run of only this case. `None` if that does not reach its point.
@@ -276,7 +241,9 @@ impl Trial {
             };
         }
         match (own, &self.action) {
-            (_, Action::Overlap(_) | Action::Command { .. }) => self.to_string(),
+            (_, Action::Overlap(_) | Action::Command { .. } | Action::RepeatedLosses { .. }) => {
+                self.to_string()
+            }
             (0, _) => match self.first_kill().filter(|_| begun > 0) {
                 Some(host) => format!("only a kill of {host} (planned: {self})"),
                 None => format!("no fault (planned: {self})"),
@@ -353,6 +320,16 @@ impl Trial {
                 };
                 format!("{start} for {} {fault}\n", Span(*lasts))
             }
+            (Action::RepeatedLosses { src, dest, requests, .. }, _) => {
+                let mut script = String::new();
+                for words in requests {
+                    for count in (1..).step_by(2).take(ERRORS_OF_LEAK) {
+                        let trigger = format!("{src} requests point {words:?} from {dest}");
+                        script += &format!("when {trigger} {count} times reset this connection\n");
+                    }
+                }
+                script
+            }
             (Action::Overlap(_) | Action::Command { .. }, _) | (_, None) => String::new(),
             (Action::KillSender, Some(Point { src: host, .. }))
             | (Action::KillWaiting { host, .. }, _) => {
@@ -428,6 +405,9 @@ impl fmt::Display for Action {
                 formatter.write_str("kill before the reply")
             }
             Self::KillWaiting { .. } => formatter.write_str("kill in the next wait"),
+            Self::RepeatedLosses { src, dest, .. } => {
+                write!(formatter, "many lost requests from {src} to {dest}")
+            }
             Self::Overlap(count) => write!(formatter, "{count} concurrent executions"),
             Self::Command { command, fault, .. } => {
                 write!(formatter, "operator command `{}`, with its host {fault}", command.name)

@@ -1,9 +1,10 @@
 //! `glomers accept`: declares rows of the latest sweep harmless.
 
+use std::collections::BTreeSet;
 use std::fs;
 
 use clap::Args;
-use glomers_protocol::text::escape;
+use glomers_protocol::text::{escape, list};
 use glomers_workbench::internal::{Accepted, CaseRow, CaseVerdict};
 
 use crate::cli::args::store::StoreArgument;
@@ -26,6 +27,10 @@ pub(crate) struct AcceptArguments {
     #[arg(value_name = "ROW", value_delimiter = ',')]
     rows: Vec<String>,
 
+    /// A table or a field of a row, such as `jobs.attempts`, that may differ in any operation.
+    #[arg(long, value_name = "NAME")]
+    data: Vec<String>,
+
     #[command(flatten)]
     store: StoreArgument,
 }
@@ -38,8 +43,16 @@ impl AcceptArguments {
         let latest = self.read_rows()?;
         let (old, mut known) = read_accepted(&latest.cluster)?;
         let (mut report, mut added) = (String::new(), String::new());
+        for name in &self.data {
+            let entry = data_entry(name, &latest)?;
+            if !known.contains(&entry) {
+                report += &format!("Accepted any difference in `{}`.\n", escape(name));
+                added += &format!("\n{entry}");
+                known.push(entry);
+            }
+        }
         for (number, row) in self.choose(&latest, &known)? {
-            if !is_accepted(row, &known) {
+            if !row.is_accepted(&known) {
                 report += &announcement(number, row);
                 added += &add_entries(row, &mut known);
             }
@@ -81,7 +94,7 @@ impl AcceptArguments {
         latest: &'a LatestRows,
         known: &[Accepted],
     ) -> Result<Vec<Numbered<'a>>, CliError> {
-        if self.rows.is_empty() {
+        if self.rows.is_empty() && self.data.is_empty() {
             let is_default =
                 |row: &CaseRow| row.verdict == CaseVerdict::Review && !row.has_effect();
             return Ok((1..).zip(&latest.rows).filter(|(_, row)| is_default(row)).collect());
@@ -104,7 +117,7 @@ fn find<'a>(
     let is_meant =
         |it: &Numbered<'_>| Some(it.0) == number || !word.is_empty() && it.1.name == word;
     let current = (1..).zip(&latest.rows).find(is_meant);
-    let earlier = latest.earlier_rows().find(is_meant).filter(|it| !is_accepted(it.1, known));
+    let earlier = latest.earlier_rows().find(is_meant).filter(|it| !it.1.is_accepted(known));
     let problem = match (current, earlier.filter(|_| number.is_some())) {
         (Some((_, current)), Some((_, earlier))) if current.name != earlier.name => format!(
             "row {word} is {} in the latest sweep, but {} in the longer sweep before it. Give the \
@@ -123,8 +136,21 @@ fn find<'a>(
     Err(refusal(&problem))
 }
 
-fn is_accepted(row: &CaseRow, known: &[Accepted]) -> bool {
-    row.entries.iter().all(|entry| known.contains(entry))
+/// The entry for a table or a field. A row must have it, so that a typo does not go unnoticed.
+fn data_entry(name: &str, latest: &LatestRows) -> Result<Accepted, CliError> {
+    let rows = latest.rows.iter().chain(latest.earlier_rows().map(|(_, row)| row));
+    let names = BTreeSet::from_iter(rows.flat_map(CaseRow::data));
+    let entry = Accepted::of_data(name);
+    if names.iter().any(|name| entry.covers_data(name)) {
+        return Ok(entry);
+    }
+    let problem = format!("no row of the latest sweep has a difference in `{name}`.");
+    Err(refusal(&match names.is_empty() {
+        true => problem,
+        false => {
+            format!("{problem} They have {}.", list(names.iter().map(|it| format!("`{it}`")), 20))
+        }
+    }))
 }
 
 fn announcement(number: usize, row: &CaseRow) -> String {
@@ -151,7 +177,7 @@ fn add_entries(row: &CaseRow, known: &mut Vec<Accepted>) -> String {
 }
 
 fn describe_remaining(rows: &[CaseRow], known: &[Accepted]) -> String {
-    let remaining = (1..).zip(rows).filter(|(_, row)| !is_accepted(row, known));
+    let remaining = (1..).zip(rows).filter(|(_, row)| !row.is_accepted(known));
     let line = |(number, row): Numbered<'_>| format!("  row {number}: {}\n", escape(&label(row)));
     let lines = String::from_iter(remaining.map(line));
     if lines.is_empty() {

@@ -30,7 +30,7 @@ pub(super) struct Process {
     pub(super) lines: VecDeque<String>,
     /// For a test, the reader of its results.
     pub(super) cases: Option<Reader>,
-    /// For the task that prints a store's data, which must not reach the log.
+    /// For the task that prints a store's data, which no message may quote.
     records: Option<Records>,
     pub(super) child: Child,
     /// Its stdout and stderr, until it closes both.
@@ -102,7 +102,7 @@ impl Process {
         Ok(())
     }
 
-    /// Copies its incomplete line to the node's log, or the hashes of its records.
+    /// Copies its incomplete line to the node's log, or its records.
     pub(super) fn end_line(&mut self) {
         if let Some(records) = self.records.take() {
             log(records.to_log(time_of_day()).as_bytes());

@@ -29,10 +29,6 @@ impl Shard {
         }
     }
 
-    pub(crate) fn has(self, seed: u64) -> bool {
-        seed % self.count == self.number - 1
-    }
-
     /// Its seeds in these ranges.
     pub(crate) fn seeds_in(self, ranges: &[Range<u64>]) -> impl Iterator<Item = u64> {
         ranges.iter().flat_map(move |range| {
@@ -64,7 +60,10 @@ mod tests {
             let least = (range.end - range.start) / count;
             for shard in (1..=count).map(|number| Shard { number, count }) {
                 let seeds = Vec::from_iter(shard.seeds_in(&ranges));
-                assert!(seeds.iter().all(|seed| shard.has(*seed)), "{shard:?}");
+                assert!(
+                    seeds.iter().all(|seed| seed % shard.count + 1 == shard.number),
+                    "{shard:?}"
+                );
                 assert_eq!(shard.count_in(&ranges), seeds.len() as u64);
                 assert!((least..=least + 1).contains(&shard.count_in(&ranges)), "{shard:?}");
                 all.extend(seeds);

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::data::{Deviation, Difference};
+
 /// What the judge has traced a result to. Its names have `*` for the parts that vary with the seed.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -15,13 +17,19 @@ pub(crate) enum Cause {
 /// An operation that has changed the data, but neither once nor, if it failed, not at all.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Effect {
-    /// The test's request to the application. A write of a worker or a library stands for itself.
+    /// The test's request to its application, or else to a store.
     pub(crate) operation: String,
     pub(crate) extent: Extent,
-    /// Whether writes are missing although the test got the answer that it gets without faults.
+    /// Whether the test got the answer that it gets without faults.
     pub(crate) is_acknowledged: bool,
     /// In their order.
     pub(crate) writes: Vec<Write>,
+    /// From the data after the operation without faults. Empty in the results of earlier versions.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) differences: Vec<Difference>,
+    /// The names of the tables and fields that differ from the data before the operation.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) remains: Vec<String>,
 }
 
 /// How much of an operation has taken effect.
@@ -31,6 +39,8 @@ pub(crate) enum Extent {
     None,
     Part,
     Twice,
+    /// Its writes have happened, but the data is not the usual one.
+    Other,
 }
 
 /// A request that a store commits.
@@ -61,6 +71,51 @@ impl Cause {
 }
 
 impl Effect {
+    pub(crate) fn new(
+        operation: String,
+        is_acknowledged: bool,
+        writes: Vec<Write>,
+        differences: Vec<Difference>,
+        remains: Vec<String>,
+    ) -> Self {
+        let has = |deviation| differences.iter().any(|it| it.deviation == deviation);
+        let extent = if has(Deviation::Repeated) {
+            Extent::Twice
+        } else if remains.is_empty() {
+            Extent::None
+        } else if has(Deviation::Missing) {
+            Extent::Part
+        } else {
+            Extent::Other
+        };
+        Self { operation, extent, is_acknowledged, writes, differences, remains }
+    }
+
+    /// The effect without the tables and fields whose names are `harmless`. `None` if the rest of
+    /// the data is as after the operation, or as before one that has failed.
+    pub(crate) fn without(&self, is_harmless: impl Fn(&str) -> bool) -> Option<Self> {
+        if self.differences.is_empty() {
+            return Some(self.clone());
+        }
+        let Self { operation, is_acknowledged, writes, mut differences, mut remains, .. } =
+            self.clone();
+        differences.retain(|difference| !is_harmless(&difference.name()));
+        remains.retain(|name| !is_harmless(name));
+        let is_right = differences.is_empty() || remains.is_empty() && !is_acknowledged;
+        (!is_right).then(|| Self::new(operation, is_acknowledged, writes, differences, remains))
+    }
+
+    /// Whether writes are missing although the test got its usual answer. A repetition is the same
+    /// defect with any answer.
+    pub(crate) fn breaks_promise(&self) -> bool {
+        self.is_acknowledged && matches!(self.extent, Extent::None | Extent::Part)
+    }
+
+    /// The names of the tables and fields that differ.
+    pub(crate) fn names(&self) -> impl Iterator<Item = String> {
+        self.differences.iter().map(Difference::name)
+    }
+
     /// `POST /transfer is half done`.
     pub(crate) fn headline(&self) -> String {
         let predicate = match (self.extent, self.is_acknowledged) {
@@ -69,6 +124,7 @@ impl Effect {
             (Extent::Part, true) => "is acknowledged, but half done",
             (Extent::Part, false) => "is half done",
             (Extent::Twice, _) => "takes effect twice",
+            (Extent::Other, _) => "leaves other data than without the fault",
         };
         format!("{} {predicate}", self.operation)
     }

@@ -28,6 +28,7 @@ pub(crate) enum Reason {
     MaybeLeftovers,
     TimeSensitive,
     Flaky,
+    Expired,
     NoMessage,
     Overlap,
     Accepted,
@@ -35,6 +36,7 @@ pub(crate) enum Reason {
     Late,
     Delayed,
     Leftovers,
+    /// Only the stored results of batches have it.
     JudgedAlone,
     Passed,
 }
@@ -71,8 +73,8 @@ impl Reason {
             }
             Self::Effect => (
                 Review,
-                "The commits differ from those without the fault. No assertion proves that this \
-                 does harm.",
+                "The data differs from that without the fault. No assertion proves that this does \
+                 harm.",
             ),
             Self::Undecided | Self::InVain => (
                 Review,
@@ -98,6 +100,11 @@ impl Reason {
                  late?",
             ),
             Self::Flaky => (Review, "With this seed, the case also fails without any fault."),
+            Self::Expired => (
+                Review,
+                "The case also fails without any fault, if it starts this late. Has a token or a \
+                 fixture expired?",
+            ),
             Self::NoMessage => (
                 Review,
                 "The runner gave no message, so an honest error looks like a wrong answer. If it \
@@ -128,12 +135,14 @@ pub(crate) enum Flaw {
     Missed,
     Disturbed,
     NoRestart,
+    ShortWait,
+    MaybeFixture,
+    /// Only stored results have these.
     StateFailed,
     StateTooLarge,
     StateConstant,
     StateDisturbs,
     TooManyWrites,
-    MaybeFixture,
 }
 
 impl Flaw {
@@ -147,6 +156,10 @@ impl Flaw {
             Self::NoRestart => {
                 "A restart would show whether a server is stuck, but one is `volatile`, or its \
                  `faults` allow no kill."
+            }
+            Self::ShortWait => {
+                "The application runs in the test, which stops waiting for it within two minutes. \
+                 It may repair the data later."
             }
             Self::StateFailed => "This is only a suspicion, because `state` has failed or waited.",
             Self::StateTooLarge => {

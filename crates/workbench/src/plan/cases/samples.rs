@@ -23,6 +23,8 @@ pub(crate) fn half_done(case: &str, message: &str, missing: &[&str]) -> CaseResu
         extent: Extent::Part,
         is_acknowledged: false,
         writes: [Write::new("debit", WriteOutcome::Committed)].into_iter().chain(missing).collect(),
+        differences: Vec::new(),
+        remains: Vec::new(),
     };
     CaseResult { cause: Some(Cause::Effect(effect)), ..failure(case, message) }
 }

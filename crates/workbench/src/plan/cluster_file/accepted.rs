@@ -8,7 +8,9 @@ use glomers_protocol::text::is_unprintable;
 use serde::{Deserialize, Serialize};
 use toml::Spanned;
 
-use crate::plan::cases::{Assertion, CaseResult, CaseVerdict, Cause, Effect, Extent, Template};
+use crate::plan::cases::{
+    Assertion, CaseResult, CaseVerdict, Cause, Effect, Extent, Reason, Template,
+};
 use crate::plan::document::Mistake;
 use crate::plan::suite::aliases;
 use crate::similarity::signature;
@@ -22,6 +24,9 @@ const ANY_TEXT: char = '…';
 pub struct Accepted {
     #[serde(skip_serializing_if = "Option::is_none")]
     effect: Option<AcceptedEffect>,
+    /// A table or a field whose differences are harmless in any operation.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    data: Option<String>,
     /// The request whose arrival makes the `assertions` fail.
     #[serde(skip_serializing_if = "Option::is_none")]
     request: Option<String>,
@@ -48,7 +53,11 @@ struct AcceptedEffect {
     extent: Extent,
     #[serde(rename = "acknowledged")]
     is_acknowledged: bool,
-    /// Those that may be repeated or missing.
+    /// The tables and fields that may differ.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    data: BTreeSet<String>,
+    /// In the entries of earlier versions, the commits that may be repeated or missing.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     writes: BTreeSet<String>,
 }
 
@@ -86,10 +95,51 @@ impl Accepted {
         let accepted = self.effect.get_or_insert_with(|| AcceptedEffect {
             operation: effect.operation.clone(),
             extent: effect.extent,
-            is_acknowledged: effect.is_acknowledged,
+            is_acknowledged: effect.breaks_promise(),
+            data: BTreeSet::new(),
             writes: BTreeSet::new(),
         });
-        accepted.writes.extend(effect.wrong_writes().map(str::to_owned));
+        accepted.data.extend(effect.names());
+        if effect.differences.is_empty() {
+            accepted.writes.extend(effect.wrong_writes().map(str::to_owned));
+        }
+    }
+
+    /// The entry for a table, or for a field such as `jobs.attempts`.
+    pub fn of_data(name: &str) -> Self {
+        Self { data: Some(name.to_owned()), ..Self::default() }
+    }
+
+    /// Whether it declares a table or a field harmless, by its name or that of its parent.
+    pub fn covers_data(&self, name: &str) -> bool {
+        let rest = self.data.as_deref().and_then(|own| name.strip_prefix(own));
+        rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+    }
+
+    /// Removes the harmless tables and fields from a failure's cause. Returns whether the failure,
+    /// which would otherwise have this verdict, is then accepted.
+    pub(crate) fn apply<'a>(
+        mut entries: impl Iterator<Item = &'a Self> + Clone,
+        result: &mut CaseResult,
+        verdict: CaseVerdict,
+        tracing: Tracing,
+    ) -> bool {
+        if let Some(effect) = result.effect().filter(|_| verdict <= CaseVerdict::Review) {
+            // The entry of a whole row may be older than those of its fields.
+            if entries.clone().any(|entry| entry.covers(result, verdict, tracing)) {
+                return true;
+            }
+            match effect.without(|name| entries.clone().any(|entry| entry.covers_data(name))) {
+                Some(rest) => result.cause = Some(Cause::Effect(rest)),
+                None if result.message.is_empty() => return true,
+                // Harmless data does not explain why an assertion has failed.
+                None if result.reason == Reason::Effect => {
+                    (result.cause, result.reason) = (None, Reason::Undecided);
+                }
+                None => result.cause = None,
+            }
+        }
+        entries.any(|entry| entry.covers(result, verdict, tracing))
     }
 
     pub(crate) fn of_server(message: Template) -> Self {
@@ -127,22 +177,27 @@ impl Accepted {
     }
 
     fn problem(&self) -> Option<&'static str> {
-        let Self { effect, request, assertions, cases, message, server, .. } = self;
+        let Self { effect, data, request, assertions, cases, message, server, .. } = self;
         let has_cause = effect.is_some() || request.is_some();
         let is_assertion = !(has_cause || assertions.is_empty());
         let kinds = [
             effect.is_some(),
+            data.is_some(),
             request.is_some(),
             is_assertion,
             message.is_some(),
             server.is_some(),
         ];
         if kinds.into_iter().filter(|is_present| *is_present).count() != 1 {
-            Some("expected exactly one of `effect`, `request`, `assertions`, `message` or `server`")
+            Some(
+                "expected exactly one of `effect`, `data`, `request`, `assertions`, `message` or \
+                 `server`",
+            )
         } else if request.is_some() && assertions.is_empty() {
             Some("missing field `assertions`")
         } else {
-            (!has_cause && server.is_none() && cases.is_none()).then_some("missing field `cases`")
+            let needs_cases = is_assertion || message.is_some();
+            (needs_cases && cases.is_none()).then_some("missing field `cases`")
         }
     }
 
@@ -191,6 +246,7 @@ impl Accepted {
     /// A line by which the user can find it in the file.
     pub(crate) fn title(&self) -> &str {
         let operation = self.effect.as_ref().map(|effect| effect.operation.as_str());
+        let operation = operation.or(self.data.as_deref());
         let template = self.server.as_ref().or(self.assertions.first()).map(Template::as_str);
         let text = operation.or(template).or(self.message.as_deref()).unwrap_or_default();
         text.lines().next().unwrap_or_default()
@@ -199,8 +255,23 @@ impl Accepted {
 
 impl AcceptedEffect {
     fn covers(&self, effect: &Effect) -> bool {
-        (&self.operation, self.extent, self.is_acknowledged)
-            == (&effect.operation, effect.extent, effect.is_acknowledged)
+        let is_same_outcome = (&self.operation, self.extent, self.is_acknowledged)
+            == (&effect.operation, effect.extent, effect.breaks_promise());
+        if !self.data.is_empty() {
+            return is_same_outcome
+                && !effect.differences.is_empty()
+                && effect.names().all(|name| self.data.contains(&name));
+        }
+
+        // Earlier versions saw only commits, and named the effect of a worker or a library after
+        // its write.
+        let is_of_write = !self.is_acknowledged
+            && (self.extent == Extent::Twice) == (effect.extent == Extent::Twice)
+            && effect
+                .wrong_writes()
+                .any(|name| name.starts_with(self.operation.trim_end_matches('*')));
+        (is_same_outcome || is_of_write && !effect.differences.is_empty())
+            && effect.wrong_writes().next().is_some()
             && effect.wrong_writes().all(|name| self.writes.contains(name))
     }
 }
@@ -215,13 +286,18 @@ fn matches(pattern: &str, text: &str) -> bool {
 
 impl fmt::Display for Accepted {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { effect, request, assertions, cases, message, server, even_if_wrong } = self;
+        let Self { effect, data, request, assertions, cases, message, server, even_if_wrong } =
+            self;
+        let names =
+            |all: &BTreeSet<String>| all.first().map(|_| array(all.iter().map(|it| quoted(it))));
         let effect = effect.as_ref();
         let keys = [
             ("effect.operation", effect.map(|it| quoted(&it.operation))),
             ("effect.extent", effect.map(|it| serde_json::json!(it.extent).to_string())),
             ("effect.acknowledged", effect.map(|it| it.is_acknowledged.to_string())),
-            ("effect.writes", effect.map(|it| array(it.writes.iter().map(|name| quoted(name))))),
+            ("effect.data", effect.and_then(|it| names(&it.data))),
+            ("effect.writes", effect.and_then(|it| names(&it.writes))),
+            ("data", data.as_deref().map(quoted)),
             ("request", request.as_deref().map(quoted)),
             ("assertions", assertions.first().map(|_| array(assertions.iter().map(block)))),
             ("message", message.as_deref().map(quoted)),

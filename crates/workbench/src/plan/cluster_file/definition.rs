@@ -69,10 +69,8 @@ pub(crate) const CHECK: &str = "check";
 
 /// The task that prints a store's data. No server has a dot in its name.
 pub const STATE: &str = "data.state";
-/// It takes virtual time only while it waits, for example for a lock.
-pub(crate) const STATE_TIMEOUT: Duration = Duration::from_secs(1);
-/// What the launcher logs for that task, if its output exceeds the limits.
-pub const STATE_TOO_LARGE: &str = "too large";
+/// A store that reads its clock for each record takes virtual time, like any loop that does so.
+pub(crate) const STATE_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The task of an operator command.
 pub(crate) fn operator_task(command: &str) -> String {
@@ -130,8 +128,19 @@ impl TestOptions {
         verdict: CaseVerdict,
         tracing: Tracing,
     ) -> bool {
-        let allowed = self.allowed.iter().filter(|_| result.case != CaseResult::CHECK);
-        allowed.chain(&self.accepted).any(|entry| entry.covers(result, verdict, tracing))
+        self.apply_to(&mut result.clone(), verdict, tracing)
+    }
+
+    /// See [`Accepted::apply`].
+    pub(crate) fn apply_to(
+        &self,
+        result: &mut CaseResult,
+        verdict: CaseVerdict,
+        tracing: Tracing,
+    ) -> bool {
+        let is_check = result.case == CaseResult::CHECK;
+        let allowed = self.allowed.iter().filter(move |_| !is_check);
+        Accepted::apply(allowed.chain(&self.accepted), result, verdict, tracing)
     }
 }
 

@@ -1,26 +1,36 @@
-//! Reads the data of stores with their key `state`, at the times that a plan lists.
+//! Reads the data of the stores with their key `state`, at the times that a plan lists.
 //!
-//! A host's launcher runs the command, and logs only a hash of each line. Computing takes no
-//! virtual time, so the other hosts notice nothing.
+//! A host's launcher runs the command, and logs its output as [`StateLine`]s. No such run is stored.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
-use std::hash::BuildHasher;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_node::Time;
 use glomers_protocol::NodeId;
 use glomers_world::World;
-use rustc_hash::FxBuildHasher;
 
 use super::Cluster;
 use crate::plan::Plan;
-use crate::plan::cases::Flaw;
-use crate::plan::cluster_file::definition::{STATE, STATE_TOO_LARGE};
+use crate::plan::cluster_file::definition::STATE;
 use crate::plan::service::TestRule;
-use crate::run::account::Snapshot;
-use crate::run::requests::MIN_WAIT;
+use crate::run::account::{Snapshot, StateError};
+
+/// What the launcher logs when `state` has ended. It displays as that line.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum StateLine<'a> {
+    /// The host's time since 1970.
+    Clock(Duration),
+    /// A part of a long line.
+    Part(&'a str),
+    /// A line, or its last part.
+    End(&'a str),
+    /// The output exceeds the limits.
+    TooLarge,
+}
 
 /// Takes the snapshots of a run. It omits those of a host that is down or paused.
 #[derive(Default)]
@@ -28,24 +38,40 @@ pub(in crate::run) struct SnapshotReader {
     origin: Time,
     /// In the order of time.
     planned: Vec<(Duration, NodeId)>,
-    /// The one in progress on each host, with that host's count of starts.
-    open: Rc<RefCell<BTreeMap<NodeId, (Snapshot, u64)>>>,
+    has_begun: bool,
+    open: Rc<RefCell<BTreeMap<NodeId, Reading>>>,
     done: Vec<Snapshot>,
+}
+
+/// A snapshot in progress.
+#[derive(Default)]
+struct Reading {
+    at: Duration,
+    /// How often its host had started.
+    starts: u64,
+    unix_time: Duration,
+    lines: Vec<String>,
+    /// The parts of the next line.
+    line: String,
+    is_too_large: bool,
 }
 
 impl SnapshotReader {
     pub(in crate::run) fn start(plan: &Plan, world: &mut World) -> Self {
-        let planned = plan.test_rules.iter().filter_map(|rule| match rule {
-            TestRule::ReadsState(at, host) => Some((*at, host.clone())),
+        let times = BTreeSet::from_iter(plan.test_rules.iter().filter_map(|rule| match rule {
+            TestRule::ReadsState(at) => Some(*at),
             _ => None,
-        });
+        }));
+        let stores = Vec::from_iter(plan.hosts().into_iter().filter(|host| host.has_state));
+        let planned =
+            times.into_iter().flat_map(|at| stores.iter().map(move |it| (at, it.name.clone())));
         let reader = Self { origin: world.now(), planned: planned.collect(), ..Self::default() };
-        let (open, prefix) = (Rc::clone(&reader.open), format!("[{STATE}] "));
+        let open = Rc::clone(&reader.open);
         world.watch_logs(move |line| {
-            if let Some(text) = line.text.strip_prefix(&prefix)
-                && let Some((snapshot, _)) = open.borrow_mut().get_mut(line.node)
+            if let Some(reading) = open.borrow_mut().get_mut(line.node)
+                && let Some(line) = StateLine::parse(line.text)
             {
-                snapshot.add_line(text);
+                reading.add(line);
             }
         });
         reader
@@ -57,6 +83,11 @@ impl SnapshotReader {
         next.map(|(at, _)| self.origin + *at)
     }
 
+    /// Whether the run has had snapshots, and has taken them all.
+    pub(in crate::run) fn is_done(&self) -> bool {
+        self.has_begun && self.planned.is_empty() && self.open.borrow().is_empty()
+    }
+
     /// Call it after each turn.
     pub(in crate::run) fn act(&mut self, world: &mut World, cluster: &Cluster) {
         self.collect(world, cluster);
@@ -65,11 +96,12 @@ impl SnapshotReader {
             *at <= now && !self.open.borrow().contains_key(host)
         };
         for (at, host) in self.planned.extract_if(.., is_due) {
+            self.has_begun = true;
             let index = cluster.index_of(&host).filter(|&index| !cluster.is_paused(world, index));
             let Some(index) = index else { continue };
             let Some(process) = cluster.running_host(world, index) else { continue };
-            let snapshot = Snapshot { host: host.clone(), at, records: Ok(Vec::new()) };
-            self.open.borrow_mut().insert(host, (snapshot, cluster.hosts[index].starts));
+            let reading = Reading { at, starts: cluster.hosts[index].starts, ..Reading::default() };
+            self.open.borrow_mut().insert(host, reading);
             cluster.servers().start_task(world, process, STATE);
         }
     }
@@ -79,35 +111,66 @@ impl SnapshotReader {
     }
 
     fn collect(&mut self, world: &World, cluster: &Cluster) {
-        for (host, (mut snapshot, starts)) in self.open.take() {
+        for (host, reading) in self.open.take() {
             let is_same_process = cluster.index_of(&host).is_some_and(|index| {
-                cluster.hosts[index].starts == starts && cluster.is_running(world, index)
+                cluster.hosts[index].starts == reading.starts && cluster.is_running(world, index)
             });
             match cluster.servers().task_result(&host, STATE) {
-                Some(result) => {
-                    snapshot.records.iter_mut().for_each(|records| records.sort_unstable());
-                    // It may wait for a sync in progress. After that, it would show later commits.
-                    let is_late = world.now() > self.origin + snapshot.at + 2 * MIN_WAIT;
-                    let failure = (result.is_err() || is_late).then_some(Flaw::StateFailed);
-                    let records = snapshot.records.and_then(|all| failure.map_or(Ok(all), Err));
-                    self.done.push(Snapshot { records, ..snapshot });
-                }
-                None if is_same_process => {
-                    self.open.borrow_mut().insert(host, (snapshot, starts));
-                }
+                Some(result) => self.done.push(reading.finish(host, result)),
+                None if is_same_process => _ = self.open.borrow_mut().insert(host, reading),
                 None => {}
             }
         }
     }
 }
 
-impl Snapshot {
-    fn add_line(&mut self, text: &str) {
-        if text == STATE_TOO_LARGE {
-            self.records = Err(Flaw::StateTooLarge);
-        } else if let Ok(records) = &mut self.records {
-            // A hash need not be a number anymore, if some digits look like a credential.
-            records.extend(text.split_whitespace().map(|word| FxBuildHasher.hash_one(word)));
+impl Reading {
+    fn add(&mut self, line: StateLine<'_>) {
+        match line {
+            StateLine::Clock(unix_time) => self.unix_time = unix_time,
+            StateLine::Part(text) => self.line += text,
+            StateLine::End(text) => self.lines.push(std::mem::take(&mut self.line) + text),
+            StateLine::TooLarge => self.is_too_large = true,
+        }
+    }
+
+    /// `result` has the lines of a task that has failed.
+    fn finish(mut self, host: NodeId, result: Result<(), Vec<String>>) -> Snapshot {
+        let lines = match result {
+            _ if self.is_too_large => Err(StateError::TooLarge),
+            // The launcher adds a line if the task times out or can't start.
+            Err(mut of_launcher) => Err(StateError::Failed(of_launcher.pop().or(self.lines.pop()))),
+            Ok(()) => {
+                self.lines.sort_unstable();
+                Ok(self.lines.into())
+            }
+        };
+        Snapshot { host, at: self.at, unix_time: self.unix_time, lines }
+    }
+}
+
+impl<'a> StateLine<'a> {
+    /// No line of a server or a task begins like this.
+    const PREFIX: &'static str = "data:";
+
+    fn parse(line: &'a str) -> Option<Self> {
+        Some(match line.strip_prefix(Self::PREFIX)?.split_at_checked(1)? {
+            ("@", micros) => Self::Clock(Duration::from_micros(micros.parse().ok()?)),
+            ("+", text) => Self::Part(text),
+            (" ", text) => Self::End(text),
+            _ => Self::TooLarge,
+        })
+    }
+}
+
+impl fmt::Display for StateLine<'_> {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(Self::PREFIX)?;
+        match self {
+            Self::Clock(unix_time) => write!(formatter, "@{}", unix_time.as_micros()),
+            Self::Part(text) => write!(formatter, "+{text}"),
+            Self::End(text) => write!(formatter, " {text}"),
+            Self::TooLarge => formatter.write_str("!"),
         }
     }
 }

@@ -12,10 +12,6 @@ use crate::plan::{Behavior, Plan};
 use crate::run::account::{Effect, InjectedFault, Omission};
 
 impl Nemesis {
-    pub(crate) fn active_count(&self) -> usize {
-        self.active.len()
-    }
-
     /// Records that an operation is in progress.
     pub(crate) fn observe_operation(&mut self) {
         self.active.iter().for_each(|(id, _)| self.injected[id.0].overlaps_operation = true);

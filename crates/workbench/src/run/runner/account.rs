@@ -28,7 +28,6 @@ impl Runner<'_> {
             ready: self.origin.since(Time::ZERO),
             ended: self.world.now().since(Time::ZERO),
             has_planned_faults: !self.plan.nemesis.is_empty()
-                || self.plan.batch().is_some()
                 || self.plan.faults().iter().any(|statement| statement.fault.is_some()),
             faults: mem::take(&mut self.nemesis.injected),
             omissions: mem::take(&mut self.nemesis.omissions),
@@ -45,7 +44,6 @@ impl Runner<'_> {
             logs: mem::take(&mut self.cluster.logs),
             requests,
             exchanges,
-            batch: mem::take(&mut self.batch.record),
             snapshots: self.snapshots.take().map(SnapshotReader::finish).unwrap_or_default(),
             is_test_isolated: self
                 .test

@@ -1,7 +1,6 @@
 //! The phases of a run before its first operation.
 
 use std::ops::Range;
-use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_node::Time;
@@ -16,7 +15,7 @@ use crate::run::ending::Ending;
 use crate::run::event::Event;
 use crate::run::nemeses::{Fault, Nemesis, stalling};
 use crate::run::preparation::why_not_ready;
-use crate::run::requests::{Decoder, RequestLog, watch};
+use crate::run::requests::{Decoder, RequestLog};
 use crate::run::servers::exit::Exit;
 use crate::run::servers::{Progress, Readiness};
 use crate::run::test_host::TestHost;
@@ -42,7 +41,7 @@ impl Runner<'_> {
         if let Some(date) = self.plan.date {
             self.world.set_date(date.unix_time());
         }
-        let mut faults = self.plan.batch_faults().iter().flatten().chain(self.plan.faults());
+        let mut faults = self.plan.faults().iter();
         let has_deploys = faults.any(|it| matches!(it.fault, Some(Fault::Deploy(_))))
             || self.plan.has(Behavior::STOPPABLE_SERVERS) && !self.plan.has_test()
             || self.plan.has(Behavior::ALWAYS_STOPPABLE);
@@ -78,16 +77,8 @@ impl Runner<'_> {
         self.test = TestHost::watch(&self.plan, &mut self.world);
         let decoder = std::mem::take(&mut self.startup_decoder).take();
         self.requests = self.test.is_some().then(|| RequestLog::start(&mut self.world, &decoder));
-        if self.plan.batch().is_some() {
-            let traffic = Rc::clone(&self.batch.traffic);
-            watch(&mut self.world, &decoder, move |entry| traffic.borrow_mut().push(entry.clone()));
-        }
         self.snapshots =
             self.test.is_some().then(|| SnapshotReader::start(&self.plan, &mut self.world));
-        self.stop_at = self.stop_at.or(self.plan.test_rules.iter().find_map(|rule| match *rule {
-            TestRule::EndsAt(end) => Some(Time::ZERO + end),
-            _ => None,
-        }));
         self.log_syncs();
         self.clients.open(&mut self.cluster, &mut self.world);
         self.nemesis =

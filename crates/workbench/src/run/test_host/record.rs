@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use glomers_check::Operation;
 
-use super::contact::CLOCK_ERROR;
 use super::digest::TrafficDigest;
 use super::traffic::CaseTraffic;
 use crate::plan::cases::{CaseResult, FailureId, Reason, Ruling};
@@ -122,10 +121,6 @@ pub(crate) fn likely_case(cases: &[CaseRun], time: Duration) -> Option<&CaseRun>
 }
 
 impl CaseRun {
-    pub(crate) fn may_run_at(&self, time: Duration) -> bool {
-        self.period.start <= time + CLOCK_ERROR && time <= self.period.end + CLOCK_ERROR
-    }
-
     pub(crate) fn has_failed(&self) -> bool {
         !self.failures.is_empty()
     }

@@ -53,7 +53,7 @@ impl CaseFailure {
     }
 
     /// Whether it has followed a failed request, and no later answer.
-    pub(crate) fn ends_at_failed_request(&self) -> bool {
+    fn ends_at_failed_request(&self) -> bool {
         self.follows_fault
             && self.traffic.requests == Requests::LastFailed
             && (self.is_located || !self.traffic.has_late_answer)
@@ -70,13 +70,10 @@ impl CaseFailure {
             && !self.text.is_empty()
     }
 
-    /// The rule that its message is the report of a failed request.
-    pub(crate) fn honesty(&self) -> TestRule {
-        TestRule::Honest(stable_hash(&signature(&self.result.message)))
-    }
-
-    pub(crate) fn is_known_as_honest(&self, rules: &BTreeSet<TestRule>) -> bool {
-        self.may_be_honest() && rules.contains(&self.honesty())
+    /// See [`TestRule::Honest`].
+    fn is_known_as_honest(&self, rules: &BTreeSet<TestRule>) -> bool {
+        let rule = TestRule::Honest(stable_hash(&signature(&self.result.message)));
+        self.may_be_honest() && rules.contains(&rule)
     }
 
     /// See [`TestRule::Ruled`].

@@ -1,78 +1,84 @@
-//! The runs without faults of servers that the seeds of a search share. They have a seed of their
-//! own, so the parts that their requests have in common with another run's are no identifiers.
+//! The runs without faults of servers, which the seeds of a search share.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use glomers_protocol::NodeId;
+use glomers_world::Limits;
 
-use super::policy::LONG_RECOVERY;
 use super::runs::{Execute, Runs};
 use crate::executor::ExecuteError;
-use crate::plan::Plan;
+use crate::plan::cluster_file::definition::STATE_TIMEOUT;
 use crate::plan::service::TestRule;
+use crate::plan::{KillStorage, Plan};
 use crate::run::account::Account;
+use crate::run::nemeses::script::{self, Statement};
 use crate::run::requests::{Exchange, name};
-use crate::run::test_host::TestRecord;
-use crate::search::bypass::bypassed_stores;
 use crate::search::points::is_commit;
-use crate::search::trial::calm;
+use crate::search::trial::{DOWNTIME, PROBE_SEED, calm};
 
-const SEED: u64 = u32::MAX as u64;
-/// Up to twice this many snapshots test the command `state`.
-const SAMPLES: usize = 8;
+/// Beyond this size, the runs that were not used for the longest time are forgotten.
+const MAX_BYTES: usize = 256 << 20;
+/// About what an entry of the requests takes, with its exchange.
+const BYTES_PER_REQUEST: usize = 500;
+/// What each reading of the data adds to the CPU limit of the hosts.
+const CPU_PER_READING: Duration = Duration::from_secs(30);
+/// This step changes the second, the minute and the Unix time.
+const DATE_STEP: Duration = Duration::from_secs(61);
 
-/// Executes each baseline when it is first needed. No result depends on which seed that is.
+/// Executes each run when it is first needed. No result depends on which seed that is.
 #[derive(Debug)]
 pub(crate) struct Baselines {
     plan: Plan,
-    /// By the case that runs alone.
-    known: Memo<Option<TestRule>, Arc<Baseline>>,
-    shows_changes: Memo<NodeId, bool>,
-    interrupted: Memo<BTreeSet<TestRule>, Arc<TestRecord>>,
+    /// The one that was used last comes last.
+    known: Mutex<VecDeque<(Plan, Arc<Account>)>>,
 }
 
-/// One execution of the test. If a host has the key `state`, the service then idles for a while.
+/// The parts of the names of a run's requests. Those that a run with another seed has too are no
+/// identifiers.
 #[derive(Debug)]
-pub(crate) struct Baseline {
-    pub(crate) account: Account,
-    /// The stores to which the test only sends fixtures.
-    pub(super) bypassed: BTreeSet<NodeId>,
-    /// From this time on, no work is left from the test.
-    pub(super) idle_from: Duration,
-    pub(super) parts: FixedParts,
-}
-
-/// The parts of the names of a run's requests.
-#[derive(Debug, Clone)]
-pub(super) struct FixedParts(Arc<BTreeSet<String>>);
-
-#[derive(Debug)]
-struct Memo<K, V>(Mutex<BTreeMap<K, V>>);
+pub(super) struct FixedParts(BTreeSet<String>);
 
 impl Baselines {
     pub(crate) fn new(plan: Plan) -> Self {
-        Self { plan, known: Memo::new(), shows_changes: Memo::new(), interrupted: Memo::new() }
+        Self { plan: Plan { seed: PROBE_SEED, ..plan }, known: Mutex::default() }
     }
 
-    /// The one that executes the same cases as a plan.
-    pub(super) fn of(
+    /// Two threads may execute the same plan, but neither waits for the other's run.
+    pub(super) fn run(
         &self,
-        plan: &Plan,
+        plan: Plan,
         runs: &mut Runs<'_>,
-    ) -> Result<Arc<Baseline>, ExecuteError> {
-        let only = plan.test_rules.iter().find(|rule| matches!(rule, TestRule::Only(_)));
-        self.with_selection(only, runs)
+    ) -> Result<Arc<Account>, ExecuteError> {
+        let mut known = self.known();
+        let index = known.iter().rposition(|(known, _)| *known == plan);
+        let found = index.and_then(|index| known.remove(index));
+        if let Some((plan, account)) = found {
+            known.push_back((plan, Arc::clone(&account)));
+            return Ok(account);
+        }
+        drop(known);
+
+        let account = runs.execute(plan.clone())?;
+        let mut known = self.known();
+        known.push_back((plan, Arc::clone(&account)));
+        while known.iter().map(|(_, account)| size(account)).sum::<usize>() > MAX_BYTES {
+            known.pop_front();
+        }
+        Ok(account)
     }
 
-    /// The run of one case with the command `case`. It may have failed.
+    /// The run of one case with the command `case`, and the work that follows it. It may have
+    /// failed.
     pub(crate) fn of_case(
         &self,
         name: &str,
         execute: Execute<'_>,
-    ) -> Result<Arc<Baseline>, ExecuteError> {
-        self.with_selection(Some(&TestRule::Only(name.to_owned())), &mut Runs::new(execute))
+    ) -> Result<Arc<Account>, ExecuteError> {
+        let mut plan = self.plain(Some(TestRule::Only(name.to_owned())));
+        plan.test_rules.remove(&TestRule::EndsEarly);
+        plan.time_limit = self.plan.time_limit + self.plan.recovery;
+        self.run(plan, &mut Runs::new(execute))
     }
 
     /// The executions of a plan in which only the test loses requests, with the shared seed.
@@ -80,87 +86,99 @@ impl Baselines {
         &self,
         plan: &Plan,
         runs: &mut Runs<'_>,
-    ) -> Result<Arc<TestRecord>, ExecuteError> {
-        use TestRule::{EndsEarly, LosesWrite, Only, StaysCutOff, Timeout};
+    ) -> Result<Arc<Account>, ExecuteError> {
+        use TestRule::{LosesWrite, Only, StaysCutOff, Timeout};
         let rules = plan.test_rules.iter().filter_map(|rule| match rule {
             Timeout(limit) => {
                 Some(Timeout(Duration::from_secs(limit.as_secs().next_power_of_two())))
             }
-            Only(_) | LosesWrite(_) | StaysCutOff | EndsEarly => Some(rule.clone()),
+            Only(_) | LosesWrite(_) | StaysCutOff => Some(rule.clone()),
             _ => rule.is_learned().then(|| rule.clone()),
         });
         let Plan { operations, time_limit, .. } = plan.clone();
-        let shared = Plan { operations, time_limit, ..self.plan_with(rules) };
-        let key = shared.test_rules.clone();
-        self.interrupted.get_or_try(key, || Ok(Arc::new(runs.execute(shared)?.test.clone())))
+        let mut shared = Plan { operations, time_limit, ..self.plain(None) };
+        shared.test_rules.extend(rules);
+        self.run(shared, runs)
     }
 
-    pub(super) fn of_suite(&self, runs: &mut Runs<'_>) -> Result<Arc<Baseline>, ExecuteError> {
-        self.with_selection(None, runs)
-    }
-
-    /// Whether the key `state` of a store prints anything that the suite changes. A command that
-    /// reads the wrong database would excuse every suspect.
-    pub(super) fn shows_changes(
+    /// The fixed parts of the requests in the cases that a plan executes.
+    pub(super) fn parts(
         &self,
-        store: &NodeId,
+        plan: &Plan,
         runs: &mut Runs<'_>,
-    ) -> Result<bool, ExecuteError> {
-        self.shows_changes.get_or_try(store.clone(), || {
-            let baseline = self.of_suite(runs)?;
-            let samples = sample_commits(&baseline.account.exchanges, store);
-            let times = samples.into_iter().chain([baseline.idle_from]);
-            let rules = times.map(|at| TestRule::ReadsState(at, store.clone()));
-            let account = runs.execute(self.plan_with(rules))?;
-            Ok(account.snapshots.windows(2).any(|pair| pair[0].records != pair[1].records))
-        })
+    ) -> Result<FixedParts, ExecuteError> {
+        let only = plan.test_rules.iter().find(|rule| matches!(rule, TestRule::Only(_)));
+        let run = self.run(varied(&self.plain(only.cloned())), runs)?;
+        let parts = run.exchanges.iter().flat_map(|exchange| name::pieces(&exchange.request.name));
+        Ok(FixedParts(parts.map(str::to_owned).collect()))
     }
 
-    fn with_selection(
-        &self,
-        only: Option<&TestRule>,
-        runs: &mut Runs<'_>,
-    ) -> Result<Arc<Baseline>, ExecuteError> {
-        self.known.get_or_try(only.cloned(), || {
-            let account = runs.execute(self.plan_with(only.cloned()))?;
-            let end = account.test.cases.iter().map(|case| case.period.end).max();
-            Ok(Arc::new(Baseline {
-                account: Account::clone(&account),
-                bypassed: bypassed_stores(&self.plan.hosts(), &account.exchanges),
-                idle_from: end.unwrap_or_default() + self.plan.recovery.min(LONG_RECOVERY / 3),
-                parts: FixedParts::of(&account.exchanges),
-            }))
-        })
+    /// One execution of the suite, or of only one case.
+    fn plain(&self, only: Option<TestRule>) -> Plan {
+        let mut plan = Plan { test_rules: BTreeSet::from_iter(only), ..calm(&self.plan) };
+        plan.test_rules.insert(TestRule::Lenient);
+        without_fault(&observing(&plan, 1), &[])
     }
 
-    fn plan_with(&self, rules: impl IntoIterator<Item = TestRule>) -> Plan {
-        let mut plan = Plan { seed: SEED, fail_fast: false, ..calm(&self.plan) };
-        plan.test_rules = rules.into_iter().chain([TestRule::Lenient, TestRule::Probe]).collect();
-        if plan.hosts().iter().any(|host| host.has_state) {
-            plan.time_limit += LONG_RECOVERY;
-        } else {
-            plan.test_rules.insert(TestRule::EndsEarly);
-        }
-        plan
+    fn known(&self) -> MutexGuard<'_, VecDeque<(Plan, Arc<Account>)>> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// The times of some commits of a store. They are spread over the names and over the run, since
-/// heartbeats may outnumber the other commits, or one script may make all of them.
-fn sample_commits(exchanges: &[Exchange], store: &NodeId) -> BTreeSet<Duration> {
-    let commits = exchanges.iter().filter(|it| it.request.dest == *store && it.synced_at.is_some());
-    let (all, mut names) = (Vec::from_iter(commits.map(|it| &it.request)), BTreeSet::new());
-    let firsts = Vec::from_iter(all.iter().copied().filter(|it| names.insert(&it.name)));
-    let samples = [&firsts, &all].map(|it| it.iter().step_by(1 + it.len() / SAMPLES));
-    samples.into_iter().flatten().map(|request| request.at).collect()
+fn size(account: &Account) -> usize {
+    let lines = account.snapshots.iter().flat_map(|it| &it.lines).flat_map(|lines| lines.iter());
+    lines.map(String::len).sum::<usize>() + (1 + account.requests.len()) * BYTES_PER_REQUEST
+}
+
+/// The first executions of a plan, without the recovery and the check.
+pub(super) fn observing(plan: &Plan, executions: usize) -> Plan {
+    let mut plan = Plan { fail_fast: false, ..plan.clone() };
+    plan.test_rules.extend([TestRule::Probe, TestRule::EndsEarly]);
+    plan.operations.iter_mut().for_each(|all| all.truncate(executions));
+    plan
+}
+
+/// A plan with only its `earlier` faults. Without any, it keeps none of the options that a trial
+/// has for the sake of its fault, so all faults of a case get the same plan.
+pub(super) fn without_fault(plan: &Plan, earlier: &[Statement]) -> Plan {
+    let mut plan = Plan { nemesis_script: Some(script::write(earlier)), ..plan.clone() };
+    if earlier.is_empty() {
+        use TestRule::{EndsEarly, FaultPerCase, Lenient, Only, Probe, Reseeded};
+        plan.test_rules.retain(|rule| {
+            matches!(rule, EndsEarly | FaultPerCase | Lenient | Only(_) | Probe | Reseeded(_))
+        });
+        (plan.nemesis_kill_storage, plan.recovery) = (KillStorage::Kept, Duration::ZERO);
+        if plan.operations.as_ref().is_some_and(|all| all.len() == 1 && all[0].at.is_zero()) {
+            plan.time_limit = DOWNTIME;
+        }
+    }
+    plan
+}
+
+/// The same faults and latencies, with other seeds for the programs and at a later time of day.
+pub(crate) fn reseeded(original: &Plan, number: u32) -> Plan {
+    let date = original.date.unwrap_or_default().checked_add(number * DATE_STEP);
+    let mut plan = Plan { date: date.or(original.date), ..original.clone() };
+    plan.test_rules.insert(TestRule::Reseeded(number));
+    plan
+}
+
+/// The run that shows which values are generated.
+pub(super) fn varied(plan: &Plan) -> Plan {
+    reseeded(plan, 1)
+}
+
+/// The plan that reads the data of all stores at these times, and then ends.
+pub(crate) fn with_readings(mut plan: Plan, times: &[Duration]) -> Plan {
+    let cpu_limit = plan.cpu_limit.unwrap_or(Limits::default().cpu_time);
+    plan.cpu_limit = Some(cpu_limit + CPU_PER_READING * times.len() as u32);
+    plan.time_limit = times.iter().max().map_or(plan.time_limit, |last| *last + 2 * STATE_TIMEOUT);
+    plan.test_rules.remove(&TestRule::EndsEarly);
+    plan.test_rules.extend(times.iter().copied().map(TestRule::ReadsState));
+    plan
 }
 
 impl FixedParts {
-    pub(super) fn of(exchanges: &[Exchange]) -> Self {
-        let parts = exchanges.iter().flat_map(|exchange| name::pieces(&exchange.request.name));
-        Self(Arc::new(BTreeSet::from_iter(parts).into_iter().map(str::to_owned).collect()))
-    }
-
     /// The names of the requests of a run with another seed, without their identifiers. The end of
     /// a transaction also gets the name of the request before it.
     pub(super) fn names(&self, exchanges: &[Exchange]) -> Vec<String> {
@@ -176,38 +194,5 @@ impl FixedParts {
             }
         };
         exchanges.iter().map(name).collect()
-    }
-}
-
-impl<K: Ord, V: Clone> Memo<K, V> {
-    fn new() -> Self {
-        Self(Mutex::default())
-    }
-
-    /// Two threads may compute the same value, but neither waits for the other's run.
-    fn get_or_try<E>(&self, key: K, compute: impl FnOnce() -> Result<V, E>) -> Result<V, E> {
-        let values = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(value) = values().get(&key) {
-            return Ok(value.clone());
-        }
-        let value = compute()?;
-        Ok(values().entry(key).or_insert(value).clone())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::run::requests::samples::{STORE, commit};
-
-    #[test]
-    fn samples_span_the_commits_of_one_name_and_include_a_rare_one() {
-        let mut commits = Vec::from_iter((0..100).map(|second| commit("EVAL", second)));
-        commits[1] = commit("SET", 1);
-        let times = sample_commits(&commits, &STORE.into());
-        assert!(times.contains(&commits[1].request.at) && times.len() <= 2 * SAMPLES, "{times:?}");
-        for quarter in commits.chunks(25) {
-            assert!(quarter.iter().any(|commit| times.contains(&commit.request.at)), "{times:?}");
-        }
     }
 }

@@ -1,6 +1,6 @@
 //! The plans of the experiments on one failure: replays of its run, each with one change.
 
-use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 
 use glomers_world::Side;
@@ -24,7 +24,7 @@ const OVERTIME_OF_SUITE: Duration = Duration::from_secs(60);
 /// A failure, with its run.
 pub(super) struct FailedRun<'a> {
     pub(super) replay: &'a Plan,
-    pub(super) account: Rc<Account>,
+    pub(super) account: Arc<Account>,
     pub(super) case: CaseRun,
     pub(super) failure: CaseFailure,
     /// The faults that began before the failure.
@@ -36,6 +36,18 @@ impl FailedRun<'_> {
     pub(super) fn with_faults(&self, count: usize) -> Change {
         let (kept, dropped) = self.faults.split_at(count);
         self.change(dropped.first().map_or(Duration::MAX, |it| it.period().start), kept, [])
+    }
+
+    /// There are no faults, but the case starts as late as it did with them.
+    pub(super) fn without_faults(&self) -> Change {
+        let mut change = self.with_faults(0);
+        let executions = self.account.test.cases.iter().map(|case| case.execution);
+        let first_final = executions.filter(|it| it.is_final).map(|it| it.start).min();
+        if let Some(start) = first_final.filter(|_| self.case.execution.is_final) {
+            change.plan.test_rules.remove(&TestRule::EndsEarly);
+            change.plan.time_limit = start.saturating_sub(self.replay.recovery);
+        }
+        change
     }
 
     /// From this time on, the test gets no answer.

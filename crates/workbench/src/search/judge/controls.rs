@@ -105,7 +105,7 @@ fn is_only_about_cases(run: &Conclusion) -> bool {
 }
 
 /// The verdict on the run of a test program, if none of its cases counted.
-pub(crate) fn validity_without_cases(run: &Conclusion) -> Validity {
+fn validity_without_cases(run: &Conclusion) -> Validity {
     let mut facts = run.facts.clone();
     facts.checks.retain(|check| check.part != Part::Workload);
     decide(&facts).validity

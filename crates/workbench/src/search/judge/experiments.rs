@@ -5,11 +5,12 @@
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::baselines::Baselines;
 use super::changes::FailedRun;
-use super::effects::{Anomaly, FaultedRun, anomaly};
+use super::effects::{Anomaly, FaultedRun, examine};
 use super::likeness::likeness;
 use super::reasoning::{ControlRuns, Disturbance, Experiment, Reaction, Situation, decide};
 use super::runs::{Abort, Change, Runs};
@@ -112,7 +113,7 @@ impl ControlRuns for Experiments<'_, '_> {
         let failed = &self.failed;
         // A hold takes effect in any run that is equal until then, since it precedes the failure.
         let change = match experiment {
-            Experiment::WithoutFaults => Some(failed.with_faults(0)),
+            Experiment::WithoutFaults => Some(failed.without_faults()),
             Experiment::HeldAndCutOff => failed.held(self.recovery, true),
             Experiment::OnlyHeld => failed.only_held(self.recovery, Duration::MAX),
             Experiment::OnlyDelayed => return self.only_delayed(),
@@ -180,8 +181,8 @@ impl<'a, 'r> Experiments<'a, 'r> {
             }
             ruling.cause = Some(Cause::Effect(anomaly.effect.clone()));
         } else if let Some(index) = self.failed.in_flight().filter(|_| reason == Arrival) {
-            let baseline = self.baselines.of(self.failed.replay, self.runs)?;
-            let mut names = baseline.parts.names(&self.failed.account.exchanges[..=index]);
+            let parts = self.baselines.parts(self.failed.replay, self.runs)?;
+            let mut names = parts.names(&self.failed.account.exchanges[..=index]);
             ruling.cause = names.pop().map(Cause::Request);
         }
         Ok(ruling)
@@ -197,7 +198,7 @@ impl<'a, 'r> Experiments<'a, 'r> {
             let plan = &self.failed.with_faults(faults.len()).plan;
             let (earlier, faults) = faults.split_at(faults.len() - 1);
             let run = FaultedRun { plan, account, earlier, faults, recovery: self.recovery };
-            self.effect = KnownEffect::of(anomaly(&run, self.baselines, self.runs)?);
+            self.effect = KnownEffect::of(examine(&run, self.baselines, self.runs)?.1);
         }
         let KnownEffect::Anomaly(anomaly) = &self.effect else { return Ok(None) };
         Ok(Some(Rc::clone(anomaly)))
@@ -329,7 +330,7 @@ impl<'a, 'r> Experiments<'a, 'r> {
         // Many faults interrupt a case at the same request, so the seeds share that run. Only a
         // message that depends on the seed needs another.
         let shared = self.baselines.interrupted(&change.plan, self.runs)?;
-        let reaction = match self.after_interruption(&trouble, &shared) {
+        let reaction = match self.after_interruption(&trouble, &shared.test) {
             Ok(Reaction::Similar | Reaction::Different) => {
                 let account = self.run(change)?;
                 self.after_interruption(&trouble, &account.test)
@@ -392,7 +393,7 @@ impl<'a, 'r> Experiments<'a, 'r> {
         Ok(self.compare(self.counterpart(&account)))
     }
 
-    fn run(&mut self, change: Change) -> Result<Rc<Account>, Abort> {
+    fn run(&mut self, change: Change) -> Result<Arc<Account>, Abort> {
         self.runs.vary(&self.failed.account, change)
     }
 

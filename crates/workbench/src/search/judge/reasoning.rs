@@ -128,6 +128,7 @@ pub(super) fn decide<R: ControlRuns>(runs: &mut R) -> Result<Reason, R::Error> {
             Passes => reason,
             Invalid => Reason::Undecided,
             _ if case.is_concurrent => Reason::Race,
+            _ if case.is_final => Reason::Expired,
             _ => Reason::Flaky,
         }
     })

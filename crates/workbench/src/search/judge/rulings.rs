@@ -1,18 +1,21 @@
 //! Rules on every open failure of a test program, and on the effect of a planned fault.
 
 use std::collections::BTreeSet;
-use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::baselines::Baselines;
 use super::changes::FailedRun;
-use super::effects::{Anomaly, FaultedRun, anomaly};
+use super::effects::{Anomaly, FaultedRun, examine};
 use super::experiments::{Experiments, KnownEffect};
 use super::likeness::is_recurrence;
 use super::runs::{Abort, Runs};
 use crate::executor::ExecuteError;
 use crate::plan::Plan;
-use crate::plan::cases::{CaseResult, CaseVerdict, Cause, FailureId, Flaw, Reason, Ruling};
+use crate::plan::cases::{
+    CaseResult, CaseVerdict, Cause, DataCheck, FailureId, Flaw, Gap, Reason, Ruling,
+};
+use crate::plan::cluster_file::accepted::Tracing;
 use crate::plan::service::TestRule;
 use crate::run::CheckedPlan;
 use crate::run::account::Account;
@@ -25,27 +28,29 @@ use crate::verdict::Conclusion;
 pub(super) fn has_visible_effect(plan: &Plan, account: &Account) -> bool {
     plan.test_rules.contains(&TestRule::EndsEarly)
         && account.hits().next().is_some()
-        && plan.hosts().iter().any(|host| host.has_state)
+        && plan.reads_state()
 }
 
-/// Adds the rulings to a run. A held test gives the service `recovery` after the faults.
+/// Adds the rulings to a run. A held test gives the service `recovery` after the faults. Returns how
+/// far the data was compared, if the run has one planned fault.
 pub(super) fn add_rulings(
     plan: &CheckedPlan,
     run: &mut Conclusion,
     recovery: Duration,
     baselines: &Baselines,
     runs: &mut Runs<'_>,
-) -> Result<(), ExecuteError> {
-    let account = Rc::new(run.facts.account.clone());
+) -> Result<Option<DataCheck>, ExecuteError> {
+    let account = Arc::new(run.facts.account.clone());
     let replay = Replay::of_recorded_run(plan, &account.test.history, &run.faults)?;
     let faults = replay.checked().faults();
-    let mut effect = KnownEffect::Unknown;
+    let (mut effect, mut check) = (KnownEffect::Unknown, None);
     if has_visible_effect(plan, &account) && !faults.is_empty() {
         let faulted = FaultedRun { plan, account: &account, earlier: &[], faults, recovery };
-        match anomaly(&faulted, baselines, runs) {
-            Ok(found) => effect = KnownEffect::of(found),
+        match examine(&faulted, baselines, runs) {
+            Ok((done, found)) => (check, effect) = (Some(done), KnownEffect::of(found)),
             Err(Abort::Failed(error)) => return Err(error),
             Err(Abort::Diverged) => {
+                check = Some(DataCheck::omitted(Gap::Diverged));
                 let flaw = Flaw::Diverged.sentence();
                 run.add_doubt(plan, format!("The fault's effect on the data is unknown. {flaw}"));
             }
@@ -63,7 +68,7 @@ pub(super) fn add_rulings(
     if !decided.is_empty() {
         run.add_rulings(plan, with_acceptance(plan, decided));
     }
-    Ok(())
+    Ok(check)
 }
 
 /// Changes the rulings on accepted failures. As in a sweep's rows, what else a request makes a case
@@ -74,8 +79,9 @@ fn with_acceptance(plan: &Plan, decided: Vec<(CaseResult, Ruling)>) -> Vec<Rulin
         ruling.apply_to(&mut result);
         let is_traced = matches!(result.cause, Some(Cause::Request(_)));
         let origin = (result.case.clone(), result.cause.clone());
-        if !(accepted.contains(&origin) || options.accepts(&result, ruling.reason.verdict())) {
-            return ruling;
+        let is_covered = options.apply_to(&mut result, ruling.reason.verdict(), Tracing::Done);
+        if !(is_covered || accepted.contains(&origin)) {
+            return Ruling { reason: result.reason, cause: result.cause, ..ruling };
         }
         accepted.extend(is_traced.then_some(origin));
         Ruling { reason: Reason::Accepted, flaw: None, ..ruling }
@@ -86,7 +92,7 @@ fn with_acceptance(plan: &Plan, decided: Vec<(CaseResult, Ruling)>) -> Vec<Rulin
 /// Each open failure with its ruling. Only those that are new get experiments.
 fn of_failures<'a>(
     replay: &'a Replay,
-    account: &Rc<Account>,
+    account: &Arc<Account>,
     mut examine: impl FnMut(FailedRun<'a>) -> Result<Ruling, ExecuteError>,
 ) -> Result<Vec<(CaseResult, Ruling)>, ExecuteError> {
     let cases = account.test.cases.iter();
@@ -95,7 +101,7 @@ fn of_failures<'a>(
     // The last try after the recovery says more than the earlier ones.
     open.sort_by_key(|(_, failure)| failure.is_retried);
 
-    let (mut honest, mut decided) = (BTreeSet::new(), Vec::<(&CaseFailure, Ruling)>::new());
+    let mut decided = Vec::<(&CaseFailure, Ruling)>::new();
     for (case, failure) in open {
         let earlier = decided.iter().find(|(earlier, ruling)| {
             // Random faults fail one tolerance in many executions, each with other numbers.
@@ -106,12 +112,10 @@ fn of_failures<'a>(
         });
         let mut ruling = if let Some((_, earlier)) = earlier {
             earlier.clone()
-        } else if !failure.result.is_final && failure.is_known_as_honest(&honest) {
-            Ruling::new(failure.id, Reason::FailedRequest)
         } else {
             let mut faults = replay.checked().faults().to_vec();
             faults.retain(|fault| fault.period().start <= failure.at);
-            let (account, case, failure) = (Rc::clone(account), case.clone(), failure.clone());
+            let (account, case, failure) = (Arc::clone(account), case.clone(), failure.clone());
             examine(FailedRun { replay: replay.plan(), account, case, failure, faults })?
         };
         // One bug leaves wrong data to all later cases.
@@ -123,7 +127,6 @@ fn of_failures<'a>(
         {
             ruling = Ruling::new(failure.id, Reason::Leftovers);
         }
-        honest.extend((ruling.reason == Reason::FailedRequest).then(|| failure.honesty()));
         decided.push((failure, Ruling { failure: failure.id, ..ruling }));
     }
     Ok(decided.into_iter().map(|(failure, ruling)| (failure.result.clone(), ruling)).collect())

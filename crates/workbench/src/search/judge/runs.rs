@@ -1,6 +1,6 @@
 //! Executes the control runs of one judged run, each only once.
 
-use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::executor::ExecuteError;
@@ -26,7 +26,7 @@ pub(super) enum Abort {
 
 pub(super) struct Runs<'a> {
     execute: Execute<'a>,
-    known: Vec<(Plan, Rc<Account>)>,
+    known: Vec<(Plan, Arc<Account>)>,
 }
 
 impl<'a> Runs<'a> {
@@ -35,12 +35,12 @@ impl<'a> Runs<'a> {
     }
 
     /// A run that is no variant of another.
-    pub(super) fn execute(&mut self, plan: Plan) -> Result<Rc<Account>, ExecuteError> {
+    pub(super) fn execute(&mut self, plan: Plan) -> Result<Arc<Account>, ExecuteError> {
         if let Some((_, account)) = self.known.iter().find(|(known, _)| *known == plan) {
-            return Ok(Rc::clone(account));
+            return Ok(Arc::clone(account));
         }
-        let account = Rc::new((self.execute)(CheckedPlan::new(plan.clone())?)?);
-        self.known.push((plan, Rc::clone(&account)));
+        let account = Arc::new((self.execute)(CheckedPlan::new(plan.clone())?)?);
+        self.known.push((plan, Arc::clone(&account)));
         Ok(account)
     }
 
@@ -49,7 +49,7 @@ impl<'a> Runs<'a> {
         &mut self,
         original: &Account,
         change: Change,
-    ) -> Result<Rc<Account>, Abort> {
+    ) -> Result<Arc<Account>, Abort> {
         let account = self.execute(change.plan)?;
         // Without its later faults, a run may end sooner, or begin its recovery sooner.
         let cases = account.test.cases.iter().filter(|case| !case.execution.is_final);

@@ -69,11 +69,17 @@ fn covers_problem(entry: &Accepted, problem: &Problem) -> bool {
 
 impl SeedResult {
     pub(super) fn tracing(&self) -> Tracing {
-        if self.trial().is_some() { Tracing::Done } else { Tracing::Unreliable }
+        match self.trial() {
+            Some(trial) if !trial.is_repeated => Tracing::Done,
+            _ => Tracing::Unreliable,
+        }
     }
 
     fn needs(&self, entry: &Accepted) -> bool {
+        let effects = self.cases.iter().filter_map(CaseResult::effect);
+        let mut names = effects.flat_map(|effect| effect.names().chain(effect.remains.clone()));
         self.cases.iter().any(|case| entry.covers(case, case.reason.verdict(), self.tracing()))
+            || names.any(|name| entry.covers_data(&name))
             || self.problems.iter().any(|problem| covers_problem(entry, problem))
     }
 
@@ -82,7 +88,7 @@ impl SeedResult {
         let sizes = |result: &Self| (result.allowed_failures.len(), result.problems.len());
         let (before, is_explained) = (sizes(&self), !self.has_unlisted_problem());
         for case in &mut self.cases {
-            if entries.iter().any(|entry| entry.covers(case, case.reason.verdict(), tracing)) {
+            if Accepted::apply(entries.iter(), case, case.reason.verdict(), tracing) {
                 (case.reason, case.flaw) = (Reason::Accepted, None);
                 self.allowed_failures.push(case.outcome());
             }

@@ -1,7 +1,6 @@
 //! What the unfinished seeds of a service have shown so far. A sweep that ends early reports it, so
 //! that no failure is lost between its run and its verdict.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::mem::take;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -17,7 +16,7 @@ pub struct UnfinishedSeed {
     pub seed: u64,
     /// The faults and failures that still need a verdict, in words.
     pub suspects: Vec<String>,
-    /// For a batch, the result of the faults that it has cleared.
+    /// In the files of generation 6, the result of the faults that a batch has cleared.
     pub cleared: Option<SeedResult>,
 }
 
@@ -25,33 +24,19 @@ pub struct UnfinishedSeed {
 pub struct Backlog {
     seeds: Mutex<BTreeMap<u64, UnfinishedSeed>>,
     admits: Box<dyn Fn(u64) -> bool + Send + Sync>,
-    /// The results of single planned faults, from earlier processes.
-    judged: BTreeMap<u64, SeedResult>,
 }
 
 impl UnfinishedSeed {
-    /// It counts until its seed has a result, or gets further in another process.
+    /// It counts until its seed has a result.
     pub fn add_to(self, results: &mut Results) {
-        let known = results.unfinished.get(&self.seed);
-        if known.is_none_or(|known| known.progress() < self.progress()) {
-            results.unfinished.insert(self.seed, self);
-        }
-    }
-
-    /// Only a boot adds suspects.
-    fn progress(&self) -> (Option<usize>, Reverse<usize>) {
-        let batch = self.cleared.as_ref().and_then(|it| it.service.as_ref()?.batch.as_ref());
-        (batch.map(|batch| batch.boots), Reverse(self.suspects.len()))
+        results.unfinished.insert(self.seed, self);
     }
 }
 
 impl Backlog {
-    /// A seed starts only if `admits` returns true at that time. Suspects always run, unless they
-    /// have an `earlier` result.
-    pub fn new(earlier: &Results, admits: impl Fn(u64) -> bool + Send + Sync + 'static) -> Self {
-        let planned = earlier.by_seed.values().filter(|result| result.trial().is_some());
-        let judged = planned.map(|result| (result.seed, result.clone())).collect();
-        Self { seeds: Mutex::default(), admits: Box::new(admits), judged }
+    /// A seed starts only if `admits` returns true at that time.
+    pub fn new(admits: impl Fn(u64) -> bool + Send + Sync + 'static) -> Self {
+        Self { seeds: Mutex::default(), admits: Box::new(admits) }
     }
 
     /// Whether ending the sweep now would leave a suspect without a verdict.
@@ -66,10 +51,6 @@ impl Backlog {
 
     pub(super) fn admits(&self, seed: u64) -> bool {
         (self.admits)(seed)
-    }
-
-    pub(super) fn earlier_result(&self, suspect: u64) -> Option<&SeedResult> {
-        self.judged.get(&suspect)
     }
 
     pub(super) fn update(&self, unfinished: UnfinishedSeed) {
@@ -88,6 +69,6 @@ impl Backlog {
 /// Admits every seed.
 impl Default for Backlog {
     fn default() -> Self {
-        Self::new(&Results::default(), |_| true)
+        Self::new(|_| true)
     }
 }

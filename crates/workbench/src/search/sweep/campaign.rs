@@ -1,8 +1,8 @@
 //! Deals the seeds of a sweep to the strategies that apply. A seed's plan depends only on its
 //! number, the options and the probe, so shards agree.
 //!
-//! The sweep of a service has an `opening`, with the planned faults in batches. In the periods that
-//! follow, each planned fault has a seed to itself. `dispatch` runs the seeds.
+//! The sweep of a service has an `opening`, in which each planned fault has one seed. The periods
+//! that follow repeat those faults with other cases and occurrences. `dispatch` runs the seeds.
 
 mod dispatch;
 mod opening;
@@ -16,12 +16,11 @@ use glomers_check::internal::CompactSort;
 pub use self::dispatch::{Recorder, RunJob};
 pub use self::opening::Estimate;
 use self::opening::Opening;
-use super::batch::BatchSeed;
 use super::effects::Roster;
 use super::grid::{self, Grid};
 use super::limits::Limits;
 use super::probe::Subject;
-use super::seed::{PROBE, Scope, Seed};
+use super::seed::{PROBE, Seed};
 use super::setup::{Reason, Setup, relevant_if};
 use super::strategies::{STRATEGIES, Strategy};
 use super::tried::{PlanSize, ServiceResult, TrialResult};
@@ -82,7 +81,7 @@ impl Campaign {
             return Err(selected.find_map(describe).unwrap_or_default());
         }
         let period = deal(&mut members);
-        let opening = opening::of(&setup, &members);
+        let opening = opening::of(&setup, &members, &period);
         let writes = opening.iter().filter(|seed| seed.pass == Some(Pass::First)).count() as u64;
         let writes = setup.survey().ok().map(|_| writes);
         // The seeds of a challenge are fixed.
@@ -102,7 +101,7 @@ impl Campaign {
         Self::new(plan, limits, Subject::default()).expect("every fault has a strategy")
     }
 
-    /// The first run of a seed. For a batch, that is the run of its first fault alone.
+    /// The first run of a seed.
     ///
     /// # Errors
     /// If the plan is invalid.
@@ -115,7 +114,7 @@ impl Campaign {
         let (member, turn) = self.turn(seed);
         let strategy = self.members[member].strategy;
         let draft = (strategy.plan)(&turn);
-        let ((plan, variation), cases) = (self.expand(seed, &draft), turn.cases(&draft));
+        let ((plan, variation), cases) = (turn.expand(&draft), turn.cases(&draft));
         let mut service = setup.survey().ok().map(|it| ServiceResult::new(self.size, it));
         let mut planned = None;
         if let (Draft::Planned(index, trial), Some(service)) = (draft, &mut service) {
@@ -126,28 +125,6 @@ impl Campaign {
         Ok(Seed { strategy: Some(strategy), trial: planned, cases, service, ..seed })
     }
 
-    /// `None` unless the seed has several planned faults.
-    fn batch<T>(&self, number: u64) -> Result<Option<BatchSeed<'_, T>>, PlanError> {
-        let opening = self.opening_of(number).filter(|opening| opening.pack.trials.len() > 1);
-        let Some(Opening { slot, pack, .. }) = opening else { return Ok(None) };
-        let (first, all) = (self.first_trial(slot.member), &self.members[slot.member].trials);
-        let trials = pack.trials.iter().map(|&index| (first + index, &all[index])).collect();
-        let variation = format!("a batch of {} planned faults", pack.trials.len());
-        let mut seed = Seed { trial: None, cases: Vec::new(), variation, ..self.seed(number)? };
-        seed.service.iter_mut().for_each(|service| service.trial = None);
-        Ok(Some(BatchSeed::new(seed, trials)))
-    }
-
-    /// The first seed after the opening that has the trial with this index, among all of the sweep.
-    fn seed_of(&self, trial: usize, scope: Scope) -> u64 {
-        let is_own = |&Slot { member, turn }: &Slot| {
-            turn < self.members[member].trials.len() && self.first_trial(member) + turn == trial
-        };
-        let position = self.period.iter().position(is_own).expect("each trial has a slot");
-        let earlier = if scope == Scope::Suite { self.period.len() } else { 0 };
-        self.opening_end() + (earlier + position) as u64
-    }
-
     /// The index of a member's first trial, among all of the sweep.
     fn first_trial(&self, member: usize) -> usize {
         self.members[..member].iter().map(|earlier| earlier.trials.len()).sum()
@@ -156,7 +133,7 @@ impl Campaign {
     /// The unchecked plan of a seed, and its description.
     pub(crate) fn plan(&self, seed: u64) -> (Plan, String) {
         let (member, turn) = self.turn(seed);
-        self.expand(seed, &(self.members[member].strategy.plan)(&turn))
+        turn.expand(&(self.members[member].strategy.plan)(&turn))
     }
 
     /// How many earlier seeds are not those of the probe.
@@ -178,18 +155,16 @@ impl Campaign {
     fn turn(&self, seed: u64) -> (usize, Turn<'_>) {
         let length = self.period.len() as u64;
         let position = self.position(seed).saturating_sub(self.opening.len() as u64);
-        let opening = self.opening_of(seed).map(|opening| opening.slot);
-        let Slot { member, turn } = opening.unwrap_or(self.period[(position % length) as usize]);
+        let (Slot { member, turn }, cycle) = match self.opening_of(seed) {
+            Some(opening) => (opening.slot, 0),
+            None => {
+                let first_cycle = u64::from(!self.opening.is_empty());
+                (self.period[(position % length) as usize], first_cycle + position / length)
+            }
+        };
         let Member { trials, turns, .. } = &self.members[member];
-        let number = position / length * *turns as u64 + turn as u64;
+        let number = cycle.wrapping_mul(*turns as u64).wrapping_add(turn as u64);
         (member, Turn { setup: &self.setup, seed, number, trials })
-    }
-
-    fn expand(&self, seed: u64, draft: &Draft) -> (Plan, String) {
-        match draft {
-            Draft::Random(plan, variation) => (Plan::clone(plan), variation.clone()),
-            Draft::Planned(_, trial) => (self.setup.plan_of(trial, seed), trial.to_string()),
-        }
     }
 
     /// How many seeds it takes to give each write of a service one fault, and to judge the failed
@@ -212,8 +187,8 @@ impl Campaign {
     /// `None` if no faults are planned.
     pub fn estimate(&self) -> Option<Estimate> {
         let PlanSize { trials: faults, seeds, .. } = self.size;
-        let planned = self.opening.iter().filter(|seed| seed.pass.is_some());
-        let runs = planned.map(|seed| seed.cost(&self.members[seed.slot.member])).sum();
+        // To read the data takes one more run for each fault, and some without faults.
+        let runs = faults as f64 * if self.setup.base.reads_state() { 3.0 } else { 1.0 };
         (faults > 0).then_some(Estimate { faults, seeds, runs })
     }
 
@@ -239,7 +214,7 @@ impl Campaign {
         let probe = (!self.subject().failed_runs.is_empty()).then(|| (PROBE.to_owned(), left_out));
         strategies.extend(probe);
         let cases = self.setup.survey().map(|survey| survey.cases.clone()).unwrap_or_default();
-        let reads_state = self.setup.base.hosts().iter().any(|host| host.has_state);
+        let reads_state = self.setup.base.reads_state();
         let state_file = self.subject().state_file.clone();
         Roster { strategies, irrelevant, state_file, cases, reads_state }
     }

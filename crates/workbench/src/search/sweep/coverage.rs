@@ -9,6 +9,7 @@ use glomers_protocol::text::{count, escape, grouped};
 
 use super::SeedResult;
 use super::tried::{BatchResult, EpisodeResult, PlanSize, ServiceResult, TrialResult};
+use crate::plan::cases::{DataCheck, Gap, IgnoredData};
 
 const MAX_LISTED: usize = 3;
 
@@ -32,6 +33,9 @@ pub struct PlanCoverage<'a> {
     inexact_cases: BTreeSet<&'a str>,
     caps: &'a [String],
     blind_spots: &'a [String],
+    /// The first comparison of the data after each fault, or else why there was none.
+    checks: BTreeMap<usize, &'a DataCheck>,
+    ignored: BTreeSet<&'a IgnoredData>,
 }
 
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -91,6 +95,12 @@ impl<'a> PlanCoverage<'a> {
             return;
         }
         self.tried.insert(*index);
+        if let Some(check) = &trial.data {
+            self.ignored.extend(&check.ignored);
+            if !self.checks.get(index).is_some_and(|known| known.is_compared) {
+                self.checks.insert(*index, check);
+            }
+        }
         self.points.extend(point.as_deref().filter(|_| outage.is_none()).map(PointId::Name));
         if let Some((role, seconds)) = outage {
             let longest = self.longest_outages_s.entry(role).or_default();
@@ -119,18 +129,32 @@ impl<'a> PlanCoverage<'a> {
         self.batches.iter().map(|batch| of_batch(batch) as u64).fold(0, u64::saturating_add)
     }
 
-    /// A sentence on each reason why the batches have shared less than usual.
-    pub(super) fn fallbacks(&self) -> impl Iterator<Item = String> {
-        let background =
-            |it: &BatchResult| if it.has_background_writes { it.cleared.len() } else { 0 };
-        let reasons = [
-            (self.sum(|it| it.own_executions), "execution", "cases may depend on each other"),
-            (self.sum(background), "execution", "the servers also write in the background"),
-            (self.sum(|it| it.own_boots), "boot", "executions depend on each other"),
-        ];
-        reasons.into_iter().filter(|(faults, ..)| *faults > 0).map(|(faults, unit, reason)| {
-            format!("one {unit} each for {}, because {reason}", count(faults, "fault"))
-        })
+    /// After how many faults the data was compared. `None` for the results of earlier versions.
+    fn compared(&self) -> Option<usize> {
+        let compared = self.checks.values().filter(|check| check.is_compared);
+        (!self.checks.is_empty()).then(|| compared.count())
+    }
+
+    /// `data compared after 12 of 14 faults`.
+    pub(super) fn describe_comparisons(&self) -> Option<String> {
+        let faults = count(self.tried.len() as u64, "fault");
+        Some(format!("data compared after {} of {faults}", grouped(self.compared()? as u64)))
+    }
+
+    /// A sentence on each store that is not judged, and on each reason for a missing or limited
+    /// comparison.
+    pub fn not_judged(&self) -> Vec<String> {
+        let mut counts = BTreeMap::<Gap, u64>::new();
+        for gap in self.checks.values().flat_map(|check| &check.gaps) {
+            *counts.entry(*gap).or_default() += 1;
+        }
+        let gaps = counts.into_iter().map(|(gap, faults)| gap.sentence(&count(faults, "fault")));
+        self.blind_spots.iter().cloned().chain(gaps).collect()
+    }
+
+    /// The tables and fields that have differed after a fault without counting, with the reasons.
+    pub fn ignored(&self) -> Vec<(String, String)> {
+        self.ignored.iter().map(|it| (it.name.clone(), it.variation.reason().to_owned())).collect()
     }
 
     pub(super) fn total(&self) -> String {
@@ -181,19 +205,24 @@ impl<'a> PlanCoverage<'a> {
             ("cleared", self.sum(|batch| batch.cleared.len())),
             ("alone", self.sum(|batch| batch.alone)),
         ];
+        let ignored = |(name, reason): &(String, String)| {
+            Value::record([("name", Value::string(name)), ("reason", Value::string(reason))])
+        };
         Value::record([
             points,
             ("planned-runs", Value::record(trials)),
             ("first-pass", Value::record(first_pass)),
             ("batches", Value::record(batches)),
-            ("fallbacks", Value::Vector(self.fallbacks().map(Value::string).collect())),
+            ("fallbacks", Value::Vector(Vec::new())),
+            ("data-compared", self.compared().map_or(Value::Nil, Value::from)),
+            ("ignored-data", Value::Vector(self.ignored().iter().map(ignored).collect())),
             ("seeds-needed", self.size.seeds.into()),
             ("random-seeds", self.random_seeds.into()),
             ("longest-outage-seconds", Value::Map(outages.collect())),
             ("overlapping-seeds", self.overlapping_seeds.into()),
             ("no-overlap", self.no_overlap.map_or(Value::Nil, Value::from)),
             ("caps", Value::Vector(self.caps().map(Value::string).collect())),
-            ("not-judged", Value::Vector(self.blind_spots.iter().map(Value::string).collect())),
+            ("not-judged", Value::Vector(self.not_judged().iter().map(Value::string).collect())),
             ("not-reached", Value::Vector(not_reached.collect())),
         ])
     }
@@ -209,7 +238,6 @@ impl<'a> PlanCoverage<'a> {
                 format!("{cleared} in {boots}; {alone} ran alone, as later seeds"),
             ));
         }
-        rows.extend(self.fallbacks().map(|fallback| ("slower", fallback)));
         let outages =
             self.longest_outages_s.iter().map(|(role, seconds)| format!("{role} {seconds} s"));
         let outages = outages.reduce(|all, next| all + ", " + &next).unwrap_or("none".into());
@@ -252,7 +280,12 @@ impl fmt::Display for PlanCoverage<'_> {
             (more, _) => row("not reached", &format!("{more} more"))?,
         }
         self.caps().try_for_each(|cap| row("cap", &cap))?;
-        self.blind_spots.iter().try_for_each(|data| row("not judged", data))?;
+        if let Some(first) = self.ignored.first() {
+            let names = BTreeSet::from_iter(self.ignored.iter().map(|it| &it.name));
+            let all = count(names.len() as u64, "field");
+            row("ignored", &format!("{all} with varying values, such as `{}`", first.name))?;
+        }
+        self.not_judged().iter().try_for_each(|data| row("not judged", data))?;
         match self.left(trials) {
             left @ 1.. if !self.has_episodes() => {
                 let left = count(left as u64, "planned fault");

@@ -44,6 +44,9 @@ pub(super) fn of<'a>(trials: impl Iterator<Item = &'a Trial>) -> Vec<Grid> {
                     cell,
                 );
             }
+            (Action::RepeatedLosses { src, dest, .. }, _) => {
+                points.set(format!("{src} → {dest}"), "many lost requests".to_owned(), cell);
+            }
             (Action::Command { command, fault, .. }, _) => {
                 commands.set(command.name.clone(), format!("host {fault}"), cell);
             }

@@ -4,7 +4,7 @@
 //! - `subject`: the result; `failed`: the runs that were not valid;
 //! - `sample`: the run that shows whether runs repeat;
 //! - `phases`: the points at which episodes attack; `roles`: what each role must survive there;
-//! - `baseline`, `profile` and `survey`: the runs of a test program; `targets`: where batches aim;
+//! - `baseline`, `profile` and `survey`: the runs of a test program; `stores`: its data;
 //! - `fixtures`: the requests with which that program prepares its data.
 
 pub(crate) mod baseline;
@@ -17,7 +17,6 @@ mod sample;
 mod stores;
 mod subject;
 pub(super) mod survey;
-mod targets;
 
 use std::time::Duration;
 

@@ -136,13 +136,16 @@ impl Report {
     pub fn summary(&self) -> String {
         let (tally, seeds) = (self.tally(), self.results.len() as u64);
         let seeds = count(seeds.saturating_add(tally.skipped), "seed");
-        let counts = match self.plan_coverage() {
-            Some(coverage) if !coverage.is_empty() && tally.validity() == Validity::Valid => {
+        let coverage = self.plan_coverage().filter(|coverage| !coverage.is_empty());
+        let counts = match &coverage {
+            Some(coverage) if tally.validity() == Validity::Valid => {
                 format!("{} valid; {}", grouped(tally.valid), coverage.fraction())
             }
             _ => tally.to_string(),
         };
-        format!("{} {seeds}: {counts}", headline(tally.validity()))
+        let comparisons = coverage.and_then(|coverage| coverage.describe_comparisons());
+        let comparisons = comparisons.map(|text| format!("; {text}")).unwrap_or_default();
+        format!("{} {seeds}: {counts}{comparisons}", headline(tally.validity()))
     }
 
     /// The failures, the undecided seeds and the unmet goals, each followed by an empty line. Text
@@ -185,7 +188,9 @@ impl Report {
         }
         let planned = self.plan_coverage();
         text.extend(planned.iter().map(|coverage| match is_invalid {
-            true => joined(coverage.fallbacks().map(|it| format!("The sweep took {it}.\n")), ""),
+            true => String::from_iter(
+                coverage.not_judged().iter().map(|it| format!("not judged: {}\n", escape(it))),
+            ),
             false => format!("{coverage}\n"),
         }));
         let restriction = self.results.iter().find_map(|run| run.stall_restriction.as_ref());

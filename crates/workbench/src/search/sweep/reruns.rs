@@ -6,9 +6,9 @@ use std::time::Duration;
 use crate::executor::ExecuteError;
 use crate::plan::Plan;
 use crate::plan::cases::{Assertion, CaseResult, Template};
-use crate::plan::service::TestRule;
 use crate::run::CheckedPlan;
 use crate::run::nemeses::script;
+use crate::search::judge::reseeded;
 use crate::verdict::Conclusion;
 
 /// A constant message takes one rerun, and most others take two. The rest are for a failure that
@@ -18,9 +18,8 @@ const MAX_RANDOM_RERUNS: u32 = 4;
 /// How many of them give a planned fault a whole new seed. A failure may need the timing of its
 /// own run, so the others keep that.
 const NEW_SEEDS: u32 = 2;
-/// These steps make the durations and the times in a message vary too.
+/// This step makes the durations in a message vary too.
 const FAULT_STEP: Duration = Duration::from_millis(1_100);
-const DATE_STEP: Duration = Duration::from_secs(61);
 
 /// One failure, and its messages in the reruns so far.
 struct Comparison<'a> {
@@ -36,7 +35,7 @@ pub(super) fn learn_templates(
     execute: &dyn Fn(CheckedPlan) -> Result<Conclusion, ExecuteError>,
 ) -> Result<(), ExecuteError> {
     let mut open = Vec::from_iter(results.iter_mut().filter_map(Comparison::new));
-    let is_planned = plan.load.is_planned && plan.nemesis.is_empty() && plan.batch().is_none();
+    let is_planned = plan.load.is_planned && plan.nemesis.is_empty();
     let max_reruns = if is_planned { MAX_PLANNED_RERUNS } else { MAX_RANDOM_RERUNS };
     for number in 1..=max_reruns {
         if open.is_empty() {
@@ -44,7 +43,7 @@ pub(super) fn learn_templates(
         }
         let varied = match is_planned && number <= NEW_SEEDS {
             true => with_new_seed(plan, number),
-            false => with_reseeded_programs(plan, number),
+            false => reseeded(plan, number),
         };
         let rerun = execute(CheckedPlan::new(varied)?)?;
         open.iter_mut().for_each(|comparison| comparison.add(&rerun));
@@ -65,14 +64,6 @@ fn with_new_seed(original: &CheckedPlan, number: u32) -> Plan {
         plan.time_limit += number * FAULT_STEP;
         plan.nemesis_script = Some(script::write(&faults));
     }
-    plan
-}
-
-/// The same faults and latencies, at a later time of day.
-fn with_reseeded_programs(original: &Plan, number: u32) -> Plan {
-    let date = original.date.unwrap_or_default().checked_add(number * DATE_STEP);
-    let mut plan = Plan { date: date.or(original.date), ..original.clone() };
-    plan.test_rules.insert(TestRule::Reseeded(number));
     plan
 }
 

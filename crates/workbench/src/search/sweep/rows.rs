@@ -141,6 +141,20 @@ impl CaseRow {
         self.effect().is_some()
     }
 
+    /// The tables and fields in which the data differs from that before or after its operation.
+    pub fn data(&self) -> Vec<String> {
+        let effect = self.effect().into_iter();
+        distinct(effect.flat_map(|effect| effect.names().chain(effect.remains.iter().cloned())))
+    }
+
+    /// Whether these entries have it, or leave nothing of its effect.
+    pub fn is_accepted(&self, known: &[Accepted]) -> bool {
+        let is_harmless = |name: &str| known.iter().any(|entry| entry.covers_data(name));
+        self.entries.iter().all(|entry| known.contains(entry))
+            || self.message.is_empty()
+                && self.effect().is_some_and(|it| it.without(is_harmless).is_none())
+    }
+
     fn effect(&self) -> Option<&Effect> {
         self.cause.as_ref()?.effect()
     }

@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use glomers_check::Validity;
 
-pub(super) use self::isolation::Scope;
 use super::probe::survey::fails_beside_itself;
 use super::promise::is_consensus;
 use super::reruns::learn_templates;
@@ -18,6 +17,7 @@ use super::tried::ServiceResult;
 use super::turn::fault_name;
 use super::{Behavior, SeedResult, Verdict};
 use crate::executor::{ExecuteError, Executor, Job};
+use crate::plan::cases::{DataCheck, Gap};
 use crate::plan::{KillStorage, Plan};
 use crate::run::nemeses::KILL;
 use crate::run::{CheckedPlan, PlanError};
@@ -78,7 +78,7 @@ impl Seed {
         Self { plan, max_work: None, ..self.clone() }
     }
 
-    pub(super) fn strategy_name(&self) -> &'static str {
+    fn strategy_name(&self) -> &'static str {
         self.strategy.map_or(PROBE, |strategy| strategy.name)
     }
 
@@ -91,19 +91,7 @@ impl Seed {
             let suite = self.clone();
             self.isolate(&|plan| Ok(execute(suite.with_plan(plan))?.conclusion.facts.account))?;
         }
-        let mut first = execute(self.clone())?;
-        if self.aim_again(&first.conclusion)? {
-            first = execute(self.clone())?;
-        }
-        self.judge(first, execute)
-    }
-
-    /// The same, once its `first` run has ended.
-    pub(super) fn judge<T>(
-        &self,
-        first: Run<(Behavior, T)>,
-        execute: impl Fn(Self) -> Result<Run<(Behavior, T)>, ExecuteError>,
-    ) -> Result<(SeedResult, Run<T>), ExecuteError> {
+        let first = execute(self.clone())?;
         let control = |plan| execute(self.with_plan(plan));
         let baselines = Some(&self.setup.baselines);
         let judged = judge_with(first, Policy::of(&self.plan), baselines, &control)?;
@@ -137,7 +125,7 @@ impl Seed {
         let mut result = SeedResult {
             variation: actual.unwrap_or_else(|| self.variation.clone()),
             strategy: self.strategy_name().to_owned(),
-            effects: effects(plan, [run]),
+            effects: effects(plan, run),
             ..SeedResult::of(
                 self.number,
                 judged,
@@ -150,7 +138,8 @@ impl Seed {
         }
         let Some(strategy) = self.strategy else { return result };
         if let Some(service) = &self.service {
-            add_coverage(&mut result, service.clone(), judged);
+            let is_blind = self.setup.survey().is_ok_and(|survey| survey.has_constant_state);
+            add_coverage(&mut result, service.clone(), judged, is_blind);
         }
         if !plan.episodes.is_empty() {
             self.add_episodes(&mut result, run);
@@ -162,25 +151,6 @@ impl Seed {
         // A challenge may be solved without any message that its partitions could drop.
         result.untested.take_if(|_| self.setup.limits.is_official);
         result
-    }
-
-    /// If the planned fault never fired in this valid run, aims it at a request of the run. Returns
-    /// whether the plan has changed.
-    fn aim_again(&mut self, run: &Conclusion) -> Result<bool, PlanError> {
-        let account = &run.facts.account;
-        if run.validity == Validity::Valid
-            && account.has_missed_trigger()
-            && let Some(trial) = &mut self.trial
-            && trial.aim_again(&self.plan.hosts(), &account.requests).is_some()
-        {
-            let mut plan = self.setup.plan_of(trial, self.number);
-            plan.test_rules
-                .extend(self.plan.test_rules.iter().filter(|it| it.is_learned()).cloned());
-            self.plan = CheckedPlan::new(plan)?;
-            self.variation = trial.to_string();
-            return Ok(true);
-        }
-        Ok(false)
     }
 
     /// The failed run with kills in place of the power failures that the sweep has chosen. It
@@ -235,7 +205,13 @@ impl Seed {
     }
 }
 
-fn add_coverage<T>(result: &mut SeedResult, mut service: ServiceResult, judged: &Judged<T>) {
+/// `is_blind` says that no key `state` shows any change.
+fn add_coverage<T>(
+    result: &mut SeedResult,
+    mut service: ServiceResult,
+    judged: &Judged<T>,
+    is_blind: bool,
+) {
     let Run { plan, conclusion, .. } = judged.run();
     let account = &conclusion.facts.account;
     let clash = match judged.replacement() {
@@ -244,9 +220,18 @@ fn add_coverage<T>(result: &mut SeedResult, mut service: ServiceResult, judged: 
     };
     service.has_overlap = result.effects.contains_key(OVERLAP);
     if let Some(trial) = &mut service.trial {
-        trial.is_reached = !account.has_missed_trigger()
+        let has_fired = match trial.is_repeated {
+            true => account.hits().next().is_some(),
+            false => !account.has_missed_trigger(),
+        };
+        trial.is_reached = has_fired
             && plan.nemesis.iter().all(|name| account.hits().any(|it| it.name == *name))
             && clash.is_none();
+        trial.data = trial.is_reached.then(|| match judged.data() {
+            _ if !plan.reads_state() => DataCheck::omitted(Gap::NoState),
+            _ if is_blind => DataCheck::omitted(Gap::ConstantState),
+            check => check.cloned().unwrap_or_else(|| DataCheck::omitted(Gap::NoReference)),
+        });
         result.variation.extend(clash.map(|_| ", run one after another"));
     } else if plan.concurrency > 1 {
         result.variation += ", concurrent executions";
@@ -259,17 +244,12 @@ fn add_coverage<T>(result: &mut SeedResult, mut service: ServiceResult, judged: 
 }
 
 /// How often each kind of fault has affected something.
-pub(super) fn effects<'a>(
-    plan: &Plan,
-    runs: impl IntoIterator<Item = &'a Conclusion>,
-) -> BTreeMap<String, u64> {
+fn effects(plan: &Plan, Conclusion { facts, .. }: &Conclusion) -> BTreeMap<String, u64> {
+    let faults = facts.account.hits().map(|fault| fault_name(plan, &fault.name));
+    let overlaps = facts.executions.windows(2).filter(|pair| pair[1].start < pair[0].end);
     let mut effects = BTreeMap::new();
-    for Conclusion { facts, .. } in runs {
-        let faults = facts.account.hits().map(|fault| fault_name(plan, &fault.name));
-        let overlaps = facts.executions.windows(2).filter(|pair| pair[1].start < pair[0].end);
-        for name in faults.chain(overlaps.map(|_| OVERLAP)) {
-            *effects.entry(name.to_owned()).or_default() += 1;
-        }
+    for name in faults.chain(overlaps.map(|_| OVERLAP)) {
+        *effects.entry(name.to_owned()).or_default() += 1;
     }
     effects
 }

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use crate::plan::Plan;
+use crate::plan::cases::DataCheck;
 use crate::plan::service::Survey;
 use crate::search::points::role;
 use crate::search::trial::{Action, DOWNTIME, Outage, Trial};
@@ -55,24 +56,24 @@ pub(super) struct TrialResult {
     /// The role, and the length in seconds.
     pub(super) outage: Option<(String, u64)>,
     pub(super) is_reached: bool,
+    /// Whether its run has many faults, so that a failure can't be traced to one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_repeated: bool,
     /// In a batch, whether it has interrupted its case.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_excused: bool,
+    /// `None` in the results of earlier versions, and if the fault has not happened.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) data: Option<DataCheck>,
 }
 
-/// What became of the faults of a batch.
+/// What became of the faults that shared their boots, in the results of generation 6.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct BatchResult {
     pub(super) cleared: Vec<TrialResult>,
     pub(super) boots: usize,
     /// How many have run alone, as later seeds.
     pub(super) alone: usize,
-    /// How many of those have done so because its boots kept failing.
-    pub(super) own_boots: usize,
-    /// How many needed an execution of their own, because cases depend on each other.
-    pub(super) own_executions: usize,
-    /// Whether all of them did, because the servers write after their replies.
-    pub(super) has_background_writes: bool,
 }
 
 /// What one seed has tried of the table of episodes. The sets have indices of episodes.
@@ -126,7 +127,9 @@ impl TrialResult {
             point,
             outage,
             is_reached: false,
+            is_repeated: matches!(trial.action, Action::RepeatedLosses { .. }),
             is_excused: false,
+            data: None,
         }
     }
 }

@@ -13,7 +13,7 @@ use crate::plan::span::Span;
 use crate::plan::{FaultScript, KillStorage, Plan};
 use crate::run::nemeses::{ADVERSARY, KILL, LATE, OPERATOR, STALL};
 use crate::run::registry::find_setting;
-use crate::search::trial::Trial;
+use crate::search::trial::{Action, PROBE_SEED, Trial};
 use crate::text::joined;
 
 /// The time limit of seed 0, if seeds grow. Every second seed adds a second.
@@ -84,6 +84,26 @@ impl Turn<'_> {
             trial.occurrence = self.stream("occurrence").below(1 << 16) as usize;
         }
         Draft::Planned(index, Box::new(trial))
+    }
+
+    /// The unchecked plan of a draft, and its description.
+    pub(super) fn expand(&self, draft: &Draft) -> (Plan, String) {
+        match draft {
+            Draft::Random(plan, variation) => (Plan::clone(plan), variation.clone()),
+            Draft::Planned(_, trial) => {
+                (self.setup.plan_of(trial, self.seed_of(trial)), trial.to_string())
+            }
+        }
+    }
+
+    /// A fault at a point has the seed of the probe, so its run equals the probe's until the fault,
+    /// and can't miss that point. Each later cycle of repetitions shares a seed of its own.
+    fn seed_of(&self, trial: &Trial) -> u64 {
+        match trial.action {
+            Action::Overlap(_) | Action::Command { .. } => self.seed,
+            _ if self.is_repetition() => self.number / self.trials.len() as u64,
+            _ => PROBE_SEED,
+        }
     }
 
     /// The plan of the options, with these faults. Early seeds are short.

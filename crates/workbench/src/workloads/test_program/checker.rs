@@ -289,7 +289,8 @@ fn evidence(result: &CaseResult) -> String {
     let Some(Cause::Effect(effect)) = &result.cause else { return result.explanation() };
     let writes =
         effect.writes.iter().map(|write| format!("{} {}", write.outcome.name(), write.name));
-    format!("{}: {}. {}", effect.headline(), joined(writes, "; "), result.explanation())
+    let details = effect.differences.iter().map(ToString::to_string).chain(writes);
+    format!("{}: {}. {}", effect.headline(), joined(details, "; "), result.explanation())
 }
 
 /// The launcher's description of a failure.

@@ -239,7 +239,7 @@ impl Stage {
         }
         let subject = match probe(&self.plan, &self.limits(), &self.settings.executor(None)) {
             Ok(subject) => subject,
-            Err(ProbeError::FailsWithoutFaults(_)) => Subject::default(),
+            Err(ProbeError::FailsWithoutFaults(_) | ProbeError::State(_)) => Subject::default(),
             Err(ProbeError::Execute(error)) => return Err(error),
         };
         Ok(self.subject.get_or_init(|| subject))

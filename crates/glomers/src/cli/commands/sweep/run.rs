@@ -1,7 +1,4 @@
 //! Runs the seeds of a prepared sweep, and collects their results.
-//!
-//! A batch's suspects have seeds of their own, whose results arrive before that of the batch. So a
-//! result may be outside the range or the shard, and may arrive twice.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -88,7 +85,7 @@ impl SweepArguments {
         let missing = results.missing(self.seeds.clone());
         let total = budget.is_none().then(|| shard.count_in(&missing));
         let first_seed = shard.seeds_in(&missing).next();
-        let backlog = Arc::new(Backlog::new(&results, move |seed| {
+        let backlog = Arc::new(Backlog::new(move |seed| {
             first_seed == Some(seed) || budget.is_none_or(|budget| !budget.left().is_zero())
         }));
         let mut collector = Collector {
@@ -97,7 +94,7 @@ impl SweepArguments {
             swept: Swept::resume(results, acceptance),
             file: Ok(file),
             progress: SearchProgress::new(&plan.workload, "seed", total, self.quiet),
-            counts: Counts::default(),
+            invalid: 0,
             announced: BTreeSet::new(),
             failed_starts: plan.host_kind().has_servers().then_some(0),
             first_seed,
@@ -150,7 +147,8 @@ struct Collector<'a> {
     /// The file of `--out`, until a write fails.
     file: Result<Option<SweepFile>, SweepFileError>,
     progress: SearchProgress,
-    counts: Counts,
+    /// How many of the new results are invalid.
+    invalid: u64,
     /// The identities of the failures that the progress has shown.
     announced: BTreeSet<String>,
     /// Counts the seeds of a cluster until one of them reaches its first operation.
@@ -163,48 +161,34 @@ struct Collector<'a> {
     runs: Cancel,
 }
 
-/// The new results, as the progress shows them.
-#[derive(Default)]
-struct Counts {
-    /// Those within the range and the shard.
-    requested: u64,
-    invalid: u64,
-}
-
 impl Collector<'_> {
     fn see(&mut self, mut unfiltered: SeedResult, run: Option<UnstoredRun>) -> ControlFlow<()> {
         let result = self.test.acceptance.filter(&unfiltered);
-        let is_new = !self.swept.results.missing(result.seed..result.seed + 1).is_empty();
         self.swept.results.add(&mut unfiltered);
         if let Ok(Some(file)) = &mut self.file
             && let Err(error) = file.add(&unfiltered)
         {
             self.file = Err(error);
         }
-        if is_new {
-            self.count(&result);
-            let has_progress =
-                self.first_seed == Some(result.seed) || Examples::is_finding(&result);
-            if has_progress && self.deadline.is_none() {
-                self.deadline = self.budget.map(|budget| budget.enforce(&self.runs, &self.backlog));
-            }
-            let has_accepted_case = result.cases != unfiltered.cases;
-            let run = run.map(|run| Example::Unstored { run: Box::new(run), has_accepted_case });
-            self.add_example(&result, run);
+        self.count(&result);
+        let has_progress = self.first_seed == Some(result.seed) || Examples::is_finding(&result);
+        if has_progress && self.deadline.is_none() {
+            self.deadline = self.budget.map(|budget| budget.enforce(&self.runs, &self.backlog));
         }
+        let has_accepted_case = result.cases != unfiltered.cases;
+        let run = run.map(|run| Example::Unstored { run: Box::new(run), has_accepted_case });
+        self.add_example(&result, run);
         let is_over = self.file.is_err()
             || (self.deadline.is_some() && self.budget.is_some_and(|it| it.is_over(&self.backlog)))
-            || (self.counts.invalid > 0 && self.arguments.stop_at_first)
+            || (self.invalid > 0 && self.arguments.stop_at_first)
             || self.failed_starts == Some(MAX_FAILED_STARTS);
         if is_over { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     }
 
     fn count(&mut self, result: &SeedResult) {
-        let (Counts { requested, invalid }, seed) = (&mut self.counts, result.seed);
-        *requested += u64::from(self.arguments.seeds.contains(&seed) && self.test.shard.has(seed));
-        *invalid += u64::from(result.validity == Verdict::Invalid);
-        self.progress.show_with(*requested, *invalid, self.budget.map(Budget::left));
         self.swept.done += 1;
+        self.invalid += u64::from(result.validity == Verdict::Invalid);
+        self.progress.show_with(self.swept.done, self.invalid, self.budget.map(Budget::left));
         self.failed_starts = self.failed_starts.filter(|_| result.operations == 0).map(|it| it + 1);
     }
 

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use glomers_check::{Validity, Value};
 use glomers_workbench::internal::{
-    CaseRow, CaseTable, CaseTally, Doubt, Effects, Grid, Roster, describe_tried, doubts,
-    is_in_rows, unjudged, with_partial_results,
+    CaseRow, CaseTable, CaseTally, Doubt, Effects, Grid, PlanCoverage, Roster, describe_tried,
+    doubts, is_in_rows, unjudged, with_partial_results,
 };
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::exhaustive::Orders;
@@ -46,6 +46,9 @@ pub(crate) struct Summary<'a> {
     pub(crate) notes: String,
     /// How much of its plan it has tried, as a sentence.
     coverage: Option<String>,
+    /// As in [`Sweep`].
+    not_judged: Vec<String>,
+    ignored: Vec<(String, String)>,
     /// The last line, with the verdict.
     verdict: String,
     /// How many seeds or orders were tried, with their key in the results.
@@ -105,7 +108,8 @@ impl<'a> Summary<'a> {
             };
             summary
         });
-        let coverage = report.plan_coverage().map(|coverage| {
+        let planned = report.plan_coverage();
+        let coverage = planned.as_ref().map(|coverage| {
             (if coverage.has_episodes() { "recoveries" } else { "coverage" }, coverage.to_value())
         });
         let group = |(message, count): (&str, u64)| {
@@ -135,6 +139,8 @@ impl<'a> Summary<'a> {
             workload,
             notes: cases.describe_totals().unwrap_or_default(),
             coverage: describe_tried(report),
+            not_judged: planned.iter().flat_map(PlanCoverage::not_judged).collect(),
+            ignored: planned.iter().flat_map(PlanCoverage::ignored).collect(),
             cases,
             accept: None,
             stored: Vec::new(),
@@ -171,6 +177,8 @@ impl<'a> Summary<'a> {
             cases: CaseTable::default(),
             notes: String::new(),
             coverage: None,
+            not_judged: Vec::new(),
+            ignored: Vec::new(),
             accept: None,
             stored: Vec::new(),
             grids: Vec::new(),
@@ -366,6 +374,8 @@ impl<'a> Summary<'a> {
             state: Some(State::Finished(self.validity).name().to_owned()),
             verdict: self.verdict.clone(),
             tried: self.coverage.clone(),
+            not_judged: self.not_judged.clone(),
+            ignored: self.ignored.clone(),
             groups,
             doubts,
             grids: self.grids.clone(),

@@ -35,8 +35,6 @@ pub(in crate::run::nemeses) enum Request {
 /// A running script.
 #[derive(Default)]
 pub(in crate::run) struct ScriptRun {
-    /// The time of the world at its start.
-    origin: Time,
     /// Pending requests, sorted by time. Ties keep the order in which they were planned.
     planned: Vec<(Time, Request)>,
     waiting: Rc<RefCell<Waiting>>,
@@ -68,9 +66,9 @@ impl ScriptRun {
         world: &mut World,
         decoder: &Decoder,
     ) -> Self {
-        let mut run = Self { origin: world.now(), ..Self::default() };
-        run.add(plan.faults().to_vec(), Time::ZERO, None);
-        if !run.waiting.borrow().statements.is_empty() || plan.batch().is_some() {
+        let mut run = Self::default();
+        plan.faults().iter().for_each(|statement| run.add(statement.clone()));
+        if !run.waiting.borrow().statements.is_empty() {
             let waiting = Rc::clone(&run.waiting);
             let start = world.now();
             Event::watch(world, decoder, move |node, event| match event {
@@ -85,42 +83,16 @@ impl ScriptRun {
         run
     }
 
-    /// Adds statements whose times count from `now`. Their triggers also count a `request` that has
-    /// just been sent.
-    pub(in crate::run) fn add(
-        &mut self,
-        statements: Vec<Statement>,
-        now: Time,
-        request: Option<&Entry>,
-    ) {
-        for statement in statements {
-            match &statement.start {
-                Start::At(after) => self.plan(now + *after, statement),
-                Start::When { trigger, .. } => {
-                    if trigger.event == TriggerEvent::Sync {
-                        self.sync_counts.insert(trigger.node.clone(), None);
-                    }
-                    self.waiting.borrow_mut().statements.push((trigger.clone(), statement));
+    fn add(&mut self, statement: Statement) {
+        match &statement.start {
+            Start::At(after) => self.plan(Time::ZERO + *after, statement),
+            Start::When { trigger, .. } => {
+                if trigger.event == TriggerEvent::Sync {
+                    self.sync_counts.insert(trigger.node.clone(), None);
                 }
+                self.waiting.borrow_mut().statements.push((trigger.clone(), statement));
             }
         }
-        if let Some(request) = request {
-            self.waiting.borrow_mut().observe_request(self.origin, &request.src, request);
-        }
-    }
-
-    /// Drops the statements that have not begun.
-    pub(in crate::run) fn withdraw(&mut self) {
-        self.waiting.take();
-        self.planned.retain(|(_, request)| !matches!(request, Request::Begin { .. }));
-    }
-
-    /// Ends all faults after this instant, and begins no others. A lost request stays lost.
-    pub(in crate::run) fn heal_soon(&mut self, now: Time) {
-        let mut waiting = self.waiting.borrow_mut();
-        waiting.statements.clear();
-        waiting.given_up.clear();
-        self.planned = vec![(now + REACTION_TIME, Request::Heal)];
     }
 
     /// Counts the syncs that have begun since the last call.

@@ -1,162 +1,220 @@
-//! Compares the writes of a service under a fault with those without it.
-//!
-//! A write is repeated or missing only if both its count and the data say so. The count alone would
-//! accuse idempotent retries and compensations, and the data alone each new identifier.
+//! Compares the data after a fault with the data before and after its operation without the fault.
+//! This is a pure function of those three readings, and of the noise.
 
-use std::iter;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::data::{Data, Key};
-use crate::plan::cases::{Effect, Extent, Write, WriteOutcome};
+use super::data::{Data, Sides, Table};
+use super::noise::Noise;
+use super::records::{self, Record};
+use super::values::{self, Clock};
+use crate::plan::cases::{Deviation, Difference, IgnoredData, Variation};
 
-/// The commits of one run, from the test's request until the service has recovered.
-pub(super) struct Writes<'a> {
-    pub(super) commits: Vec<Commit<'a>>,
-    /// Without the data, each commit counts as a lasting change.
-    pub(super) data: Option<Data>,
+/// How the data after a fault differs from one of the two readings without it.
+#[derive(Debug, Default, PartialEq)]
+pub(super) struct Mismatch {
+    /// Sorted, with one for each table or field.
+    pub(super) differences: Vec<Difference>,
+    /// What differs too, but is noise.
+    pub(super) ignored: BTreeSet<IgnoredData>,
 }
 
-#[derive(Clone, Copy)]
-pub(super) struct Commit<'a> {
-    pub(super) name: &'a str,
-    /// Whether the application has made it while it served the request.
-    pub(super) is_of_request: bool,
-}
-
-/// How the test's request has ended under the fault.
+/// The two readings without the fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Answer {
-    /// As without the fault.
-    Usual,
-    Failure,
-    /// Other requests were in progress, and any of them may have failed.
-    Unknown,
+pub(super) enum Moment {
+    Before,
+    After,
 }
 
-pub(super) struct Comparison<'a> {
-    /// The name of the test's last request before the fault.
-    pub(super) request: &'a str,
-    pub(super) answer: Answer,
-    pub(super) expected: Writes<'a>,
-    pub(super) actual: Writes<'a>,
+/// The data before and after an operation, without the fault.
+pub(super) struct Reference<'a> {
+    before: &'a Data,
+    after: &'a Data,
+    noise: &'a Noise,
+    changes: BTreeMap<Table, Change>,
 }
 
-impl<'a> Comparison<'a> {
-    /// `None` if the request took effect once, or not at all after a failure.
-    pub(super) fn effect(&self) -> Option<Effect> {
-        let mut writes = self.committed();
-        let has_remains = (0..self.actual.commits.len()).any(|position| self.remains(position));
-        if self.answer == Answer::Usual || self.answer == Answer::Failure && has_remains {
-            writes.extend(self.missing().map(|name| Write::new(name, WriteOutcome::Missing)));
-        }
-        let find = |outcome| writes.iter().find(|write| write.outcome == outcome);
-        let first = find(WriteOutcome::Repeated).or(find(WriteOutcome::Missing))?;
-        let is_of_request = self.has_disturbed_request();
-        let extent = match first.outcome {
-            WriteOutcome::Repeated => Extent::Twice,
-            _ if is_of_request && has_remains => Extent::Part,
-            _ => Extent::None,
+/// What the operation does to one table.
+#[derive(Default)]
+struct Change {
+    /// How many more records the table has afterward.
+    growth: isize,
+    /// The earlier version of each updated record, and the later version of each earlier one.
+    earlier: BTreeMap<Record, Record>,
+    later: BTreeMap<Record, Record>,
+}
+
+/// One table of one comparison.
+struct TableComparison<'a> {
+    moment: Moment,
+    change: &'a Change,
+    noise: &'a Noise,
+    clock: Clock,
+}
+
+impl<'a> Reference<'a> {
+    pub(super) fn new(before: &'a Data, after: &'a Data, noise: &'a Noise) -> Self {
+        let change = |mut sides: Sides| {
+            let growth = sides.new.len().cast_signed() - sides.old.len().cast_signed();
+            let earlier = BTreeMap::from_iter(sides.take_pairs(|_, _| true));
+            let later = earlier.iter().map(|(new, old)| (old.clone(), new.clone())).collect();
+            Change { growth, earlier, later }
         };
-        let operation = if is_of_request { self.request } else { &first.name }.to_owned();
-        if !is_of_request && extent == Extent::Twice {
-            // The other commits may be those of other jobs.
-            writes.retain(|write| write.outcome != WriteOutcome::Committed);
-            writes.insert(0, Write::new(&operation, WriteOutcome::Committed));
+        let tables = after.since(before, &noise.random_words).into_iter();
+        let changes = tables.map(|(table, sides)| (table, change(sides))).collect();
+        Self { before, after, noise, changes }
+    }
+
+    pub(super) fn compare(&self, actual: &Data, moment: Moment) -> Mismatch {
+        let expected = if moment == Moment::Before { self.before } else { self.after };
+        let (mut mismatch, unchanged) = (Mismatch::default(), Change::default());
+        for (table, sides) in actual.since(expected, &self.noise.random_words) {
+            let change = self.changes.get(&table).unwrap_or(&unchanged);
+            let comparison =
+                TableComparison { moment, change, noise: self.noise, clock: actual.clock };
+            let sides = comparison.remove_noise(sides, &mut mismatch.ignored);
+            comparison.describe(&table.1, sides, &mut mismatch);
         }
-        let is_acknowledged =
-            is_of_request && extent != Extent::Twice && self.answer == Answer::Usual;
-        Some(Effect { operation, extent, is_acknowledged, writes })
+        // Replicas have the same differences, and so may several records of a table.
+        mismatch.differences.sort();
+        mismatch.differences.dedup_by_key(|difference| difference.name());
+        mismatch
     }
+}
 
-    /// Whether a commit has done some of the request's usual work, which nothing has undone. After
-    /// a reconnection, the statements of a transaction may be commits of their own.
-    fn remains(&self, position: usize) -> bool {
-        let (expected, actual) = (&self.expected, &self.actual);
-        let Commit { name, is_of_request } = actual.commits[position];
-        let has_usual_name = expected.positions(name).any(|other| expected.has_changed(other));
-        let is_usual_result = |key: &Key| expected.data.iter().any(|usual| usual.net(key) > 0);
-        is_of_request
-            && actual.any_version(position, |data, key| {
-                !data.is_restored(key) && (has_usual_name || is_usual_result(key))
-            })
-    }
+impl TableComparison<'_> {
+    /// Removes the records of an idle service, and those that differ only in their noise.
+    fn remove_noise(&self, mut sides: Sides, ignored: &mut BTreeSet<IgnoredData>) -> Sides {
+        for records in [&mut sides.new, &mut sides.old] {
+            for record in records.extract_if(.., |it| self.noise.is_added_when_idle(it)) {
+                ignored.insert(IgnoredData { name: record.table, variation: Variation::Idle });
+            }
+        }
 
-    /// Whether the request's own commits differ. Otherwise the fault has hit a worker, whose job
-    /// may be from any earlier request.
-    fn has_disturbed_request(&self) -> bool {
-        let own = |writes: &Writes<'a>| {
-            let own = writes.commits.iter().filter(|commit| commit.is_of_request);
-            Vec::from_iter(own.map(|commit| commit.name))
+        // Only records with the same stable fields can be equivalent.
+        let stable_fields = |record: &Record| {
+            let mut fields = record.fields.clone();
+            fields.retain(|name, value| {
+                !(values::is_blank(value)
+                    || self.noise.is_generated(record, name)
+                    || self.noise.is_updated_when_idle(record, name)
+                    || self.clock.time(value).is_some())
+            });
+            fields
         };
-        self.answer != Answer::Unknown && own(&self.expected) != own(&self.actual)
+        let is_equivalent = |actual: &Record, expected: &Record| {
+            let mut fields = actual.differing_fields(expected);
+            fields.all(|field| self.variation(actual, expected, field).is_some())
+        };
+        let mut rest = Sides::default();
+        for mut alike in sides.split_by(stable_fields) {
+            for (actual, expected) in alike.take_pairs(is_equivalent) {
+                self.differences_of(&actual, &expected, ignored);
+            }
+            rest.new.append(&mut alike.new);
+            rest.old.append(&mut alike.old);
+        }
+        rest.new.sort_unstable();
+        rest.old.sort_unstable();
+        rest
     }
 
-    /// The commits under the fault of which something lasts.
-    fn committed(&self) -> Vec<Write> {
-        let (expected, actual) = (&self.expected, &self.actual);
-        let write = |position: usize| {
-            let name = actual.commits[position].name;
-            let outcome = match expected.positions(name).count() {
-                0 => WriteOutcome::Added,
-                usual if self.is_repeated(position, usual) => WriteOutcome::Repeated,
-                _ => WriteOutcome::Committed,
+    /// Adds the fields in which the most similar records differ, and the count of the other records.
+    fn describe(&self, table: &str, mut sides: Sides, mismatch: &mut Mismatch) {
+        let surplus = sides.new.len().cast_signed() - sides.old.len().cast_signed();
+        for (actual, expected) in sides.take_pairs(|_, _| true) {
+            let differences = self.differences_of(&actual, &expected, &mut mismatch.ignored);
+            mismatch.differences.extend(differences);
+        }
+        if surplus == 0 {
+            return;
+        }
+
+        let deviation = match self.change.growth {
+            0 => Deviation::Other,
+            growth if growth.signum() == surplus.signum() => Deviation::Repeated,
+            _ => Deviation::Missing,
+        };
+        // The counts leave out the records that the operation has nothing to do with.
+        let usual = self.change.growth.max(-surplus).max(0);
+        let counts = Some([usual + surplus, usual].map(isize::unsigned_abs));
+        let table = table.to_owned();
+        mismatch.differences.push(Difference { table, field: None, deviation, counts });
+    }
+
+    /// The fields in which two records differ. Those that are noise go to `ignored` instead.
+    fn differences_of(
+        &self,
+        actual: &Record,
+        expected: &Record,
+        ignored: &mut BTreeSet<IgnoredData>,
+    ) -> Vec<Difference> {
+        let mut differences = Vec::new();
+        for field in actual.differing_fields(expected) {
+            let difference = Difference {
+                table: actual.table.clone(),
+                field: Some(records::pattern_of_field(field)),
+                deviation: self.deviation(actual, expected, field),
+                counts: None,
             };
-            Write::new(name, outcome)
+            match self.variation(actual, expected, field) {
+                Some(variation) => {
+                    _ = ignored.insert(IgnoredData { name: difference.name(), variation })
+                }
+                None => differences.push(difference),
+            }
+        }
+        differences
+    }
+
+    /// Why a field may differ without a fault, if it may.
+    fn variation(&self, actual: &Record, expected: &Record, field: &str) -> Option<Variation> {
+        let (value, usual) = (actual.get(field), expected.get(field));
+        if self.clock.is_only_timing(value, usual) {
+            return Some(Variation::Time);
+        }
+        if self.noise.is_updated_when_idle(expected, field) {
+            return Some(Variation::Idle);
+        }
+        if !self.noise.is_generated(expected, field)
+            || values::is_blank(value) != values::is_blank(usual)
+        {
+            return None;
+        }
+
+        // Any generated value will do, but it matters whether, and how often, it was written.
+        let is_explained = match self.moment {
+            Moment::Before => {
+                self.change.later.get(expected).is_none_or(|it| it.get(field) == usual)
+            }
+            Moment::After => match self.deviation(actual, expected, field) {
+                Deviation::Other => true,
+                Deviation::Missing => false,
+                // The second number of a sequence is twice its first.
+                Deviation::Repeated => usual == "1" && !self.change.earlier.contains_key(expected),
+            },
         };
-        (0..actual.commits.len()).filter(|&position| actual.lasts(position)).map(write).collect()
+        is_explained.then_some(Variation::Generated)
     }
 
-    /// Whether a commit exceeds the `usual` count of its name, and makes a difference. It does so
-    /// even if its record expires before the end, unless the service always removes that record.
-    fn is_repeated(&self, position: usize, usual: usize) -> bool {
-        let (expected, actual) = (&self.expected, &self.actual);
-        let name = actual.commits[position].name;
-        let earlier =
-            actual.positions(name).filter(|&other| other < position && actual.lasts(other));
-        let usually_lasts = expected.positions(name).any(|other| expected.lasts(other));
-        let differs = |data: &Data, key: &Key| {
-            expected.data.as_ref().is_none_or(|usual| {
-                data.at_end(key) != usual.at_end(key)
-                    || usually_lasts && data.net(key) != usual.net(key)
-            })
+    /// How a field deviates from the data after the operation.
+    fn deviation(&self, actual: &Record, expected: &Record, field: &str) -> Deviation {
+        let (value, usual) = (actual.get(field), expected.get(field));
+        let before = self.change.earlier.get(expected).map(|record| record.get(field));
+        if before == Some(value) {
+            return Deviation::Missing;
+        }
+        let is_repeated = match self.clock.time(value).zip(self.clock.time(usual)) {
+            Some((time, usual_time)) => {
+                time > usual_time && !self.noise.is_generated(expected, field)
+            }
+            None => match [value, usual, before.unwrap_or("0")].map(values::number) {
+                [Some(value), Some(usual), before] => {
+                    values::is_multiple(value, usual, before.unwrap_or(0.0))
+                }
+                _ => false,
+            },
         };
-        earlier.count() >= usual && actual.lasts(position) && actual.any_version(position, differs)
-    }
-
-    /// The commits that have not happened, and whose result has not come about in another way.
-    fn missing(&self) -> impl Iterator<Item = &'a str> {
-        let (expected, actual) = (&self.expected, &self.actual);
-        let differs = |data: &Data, key: &Key| {
-            actual.data.as_ref().is_none_or(|actual| data.at_end(key) != actual.at_end(key))
-        };
-        let is_missing = move |&(position, commit): &(usize, &Commit<'_>)| {
-            let first_missing =
-                expected.positions(commit.name).nth(actual.positions(commit.name).count());
-            first_missing.is_some_and(|first| first <= position)
-                && expected.any_version(position, differs)
-        };
-        iter::zip(0.., &expected.commits).filter(is_missing).map(|(_, commit)| commit.name)
-    }
-}
-
-impl Writes<'_> {
-    fn positions(&self, name: &str) -> impl Iterator<Item = usize> {
-        (0..self.commits.len()).filter(move |&position| self.commits[position].name == name)
-    }
-
-    fn has_changed(&self, position: usize) -> bool {
-        self.data.as_ref().is_none_or(|data| !data.changed_by(position).is_empty())
-    }
-
-    /// Whether the other commits leave anything of this one. They don't of a lock, or of a job in a
-    /// queue.
-    fn lasts(&self, position: usize) -> bool {
-        self.any_version(position, |data, key| data.net(key) != 0)
-    }
-
-    fn any_version(&self, position: usize, holds: impl Fn(&Data, &Key) -> bool) -> bool {
-        self.data
-            .as_ref()
-            .is_none_or(|data| data.versions(position).iter().any(|key| holds(data, key)))
+        if is_repeated { Deviation::Repeated } else { Deviation::Other }
     }
 }
 

@@ -9,6 +9,7 @@ use crate::plan::{ClusterFile, Plan};
 use crate::run::CheckedPlan;
 use crate::search::judge::Run;
 use crate::search::sweep::limits::Limits;
+use crate::search::trial::PROBE_SEED;
 use crate::workloads;
 
 /// The length of the test is rounded up to a multiple of this.
@@ -20,6 +21,9 @@ pub enum ProbeError {
     /// This run of its test program is not valid.
     #[error("the test does not pass without faults")]
     FailsWithoutFaults(Box<CheckedPlan>),
+    /// The key `state` of a store does not work, as this sentence says.
+    #[error("{0}")]
+    State(String),
     /// A run could not be executed.
     #[error(transparent)]
     Execute(#[from] ExecuteError),
@@ -38,7 +42,8 @@ pub fn baseline(
         return Ok(None);
     };
     loop {
-        let checked = CheckedPlan::new(plan.clone()).map_err(ExecuteError::from)?.with_seed(0);
+        let checked =
+            CheckedPlan::new(plan.clone()).map_err(ExecuteError::from)?.with_seed(PROBE_SEED);
         let run = executor.run(Job::new(&checked).with_history())?;
         if run.conclusion.validity != Validity::Valid {
             return Err(ProbeError::FailsWithoutFaults(Box::new(checked)));

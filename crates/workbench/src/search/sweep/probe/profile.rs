@@ -11,10 +11,10 @@ use crate::plan::service::{Point, PointKind, TestRule};
 use crate::plan::{FaultScript, KillStorage, Plan};
 use crate::run::CheckedPlan;
 use crate::run::account::Account;
-use crate::run::test_host::{CaseFailure, CaseRun};
+use crate::run::test_host::CaseRun;
 use crate::search::judge::Run;
 use crate::search::points::points;
-use crate::search::trial::{self, Action, DOWNTIME, Trial};
+use crate::search::trial::{self, Action, DOWNTIME, PROBE_SEED, Trial};
 use crate::verdict::Conclusion;
 
 #[derive(Default)]
@@ -55,19 +55,16 @@ impl TestProfile {
         self.add_faults(run);
     }
 
-    /// Adds what passing cases have logged under faults, and how others report a failed request.
+    /// Adds what passing cases have logged under faults.
     pub(super) fn add_faults(&mut self, run: &Conclusion) {
         let entries = cases(run).iter().flat_map(|case| &case.log_entries);
         self.rules.extend(entries.copied().map(TestRule::Expects));
-        let failures = run.facts.account.test.failures();
-        let honest = failures.filter(|it| it.ends_at_failed_request() && !it.traffic.has_slept);
-        self.rules.extend(honest.map(CaseFailure::honesty));
     }
 
     /// A run that only observes one execution.
     pub(super) fn probe(&self, plan: &Plan) -> Plan {
         self.applied_to(Plan {
-            seed: 0,
+            seed: PROBE_SEED,
             time_limit: 2 * self.duration + DOWNTIME,
             nemesis_kill_storage: KillStorage::Kept,
             test_rules: BTreeSet::from([TestRule::Lenient, TestRule::Probe]),

@@ -1,40 +1,90 @@
-//! Where a sweep can't see what a fault does to the data.
+//! Tests the key `state` of each store, and finds the data that a sweep can't see.
 
-use glomers_protocol::text::{count, list};
+use std::time::Duration;
 
-use crate::plan::PlannedHost;
-use crate::run::account::Account;
-use crate::run::test_host::CaseRun;
+use glomers_protocol::NodeId;
 
-/// A sentence on each store and on the cases whose writes are not judged, given the run without
-/// faults.
-pub(super) fn blind_spots(hosts: &[PlannedHost], baseline: &Account) -> Vec<String> {
-    let commits = baseline.exchanges.iter().filter(|exchange| exchange.synced_at.is_some());
-    let commits = Vec::from_iter(commits.map(|commit| &commit.request));
-    let mut sentences = Vec::new();
+use super::baseline::ProbeError;
+use crate::executor::{ExecuteError, Executor};
+use crate::plan::Plan;
+use crate::plan::service::PointKind;
+use crate::run::CheckedPlan;
+use crate::run::account::{Account, Snapshot, StateError};
+use crate::run::requests::MIN_WAIT;
+use crate::search::judge::{Run, with_readings};
+
+/// The data is read this often during the execution, since the suite may end with a flush.
+const SAMPLES: usize = 6;
+
+/// What a sweep can see of the data.
+#[derive(Default)]
+pub(super) struct Visibility {
+    /// A sentence on each role whose data is not judged.
+    pub(super) blind_spots: Vec<String>,
+    /// Whether there are stores, but none shows any change.
+    pub(super) is_constant: bool,
+}
+
+/// `probe` executes the test once, and `baseline` has done so too.
+pub(super) fn examine(
+    probe: &Plan,
+    baseline: &Account,
+    executor: &Executor<'_>,
+) -> Result<Visibility, ProbeError> {
+    let snapshots =
+        if probe.reads_state() { sample(probe, baseline, executor)? } else { Vec::new() };
+    let mut visibility = Visibility { is_constant: probe.reads_state(), ..Visibility::default() };
+    let hosts = probe.hosts();
     for replicas in hosts.chunk_by(|one, next| one.role == next.role) {
-        let PlannedHost { role, has_state, .. } = &replicas[0];
-        let commits = replicas.iter().any(|host| commits.iter().any(|it| it.dest == host.name));
-        if commits && !has_state {
-            sentences.push(format!("the data of {role}, which has no key `state`"));
-        } else if !commits && *has_state {
-            sentences.push(format!(
-                "the data of {role}, which shows no commits: it replies without a sync, or the \
-                 tests roll everything back"
+        let role = &replicas[0].role;
+        let has_changed = replicas.iter().any(|host| {
+            let mut own =
+                snapshots.iter().filter(|it| it.host == host.name).flat_map(|it| &it.lines);
+            own.next().is_some_and(|first| own.any(|later| later != first))
+        });
+        let mut syncs = baseline.requests.iter().filter(|entry| entry.kind == PointKind::Sync);
+        if has_changed {
+            visibility.is_constant = false;
+        } else if replicas[0].has_state {
+            visibility.blind_spots.push(format!(
+                "the data of {role}: its `state` shows none of the test's writes. Does it read the \
+                 right database, and do the tests commit?"
             ));
+        } else if syncs.any(|sync| replicas.iter().any(|host| host.name == sync.dest)) {
+            visibility.blind_spots.push(format!("the data of {role}, which has no key `state`"));
         }
     }
-    if commits.is_empty() && sentences.is_empty() {
-        sentences.push("the data, since no host syncs a commit before it replies".to_owned());
-    } else if !commits.is_empty() && hosts.iter().any(|host| host.has_state) {
-        let has_commit = |case: &CaseRun| commits.iter().any(|it| case.period.contains(&it.at));
-        let cases = baseline.test.cases.iter().filter(|case| case.execution.index == 0);
-        let names = Vec::from_iter(cases.filter(|case| !has_commit(case)).map(|case| &case.name));
-        let (cases, examples) = (count(names.len() as u64, "case"), list(&names, 1));
-        let sentence = format!(
-            "the data in {cases} without a commit, such as reads and rollbacks: {examples}"
-        );
-        sentences.extend((!names.is_empty()).then_some(sentence));
+    Ok(visibility)
+}
+
+/// Reads the data before, during and after an execution. The last reading must succeed, since no
+/// transaction can be in its way then.
+fn sample(
+    probe: &Plan,
+    baseline: &Account,
+    executor: &Executor<'_>,
+) -> Result<Vec<Snapshot>, ProbeError> {
+    let first_execution = baseline.test.cases_of(0).iter().map(|case| case.period.end).max();
+    let end = first_execution.unwrap_or_default() + probe.recovery.max(MIN_WAIT);
+    let hosts = probe.hosts();
+    let is_store = |name: &NodeId| hosts.iter().any(|host| host.name == *name && host.has_state);
+    let exchanges = baseline.exchanges.iter().filter(|it| is_store(&it.request.dest));
+    let (commits, others): (Vec<_>, Vec<_>) = exchanges.partition(|it| it.synced_at.is_some());
+    let replies = if commits.is_empty() { others } else { commits };
+    let mut replies = Vec::from_iter(replies.iter().filter_map(|it| Some(it.reply?.sent_at)));
+    replies.retain(|at| *at < end);
+    let during = replies.iter().copied().step_by(1 + replies.len() / SAMPLES);
+    let times = Vec::from_iter([Duration::ZERO, end].into_iter().chain(during));
+
+    let plan =
+        CheckedPlan::new(with_readings(probe.clone(), &times)).map_err(ExecuteError::from)?;
+    let snapshots = Run::execute(plan, executor)?.conclusion.facts.account.snapshots;
+    for Snapshot { host, at, lines, .. } in &snapshots {
+        if let Err(error) = lines
+            && (*at == end || *error == StateError::TooLarge)
+        {
+            return Err(ProbeError::State(format!("the command `state` of {host} {error}")));
+        }
     }
-    sentences
+    Ok(snapshots)
 }

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use glomers_protocol::NodeId;
 
+use super::baseline::ProbeError;
 use super::failed::FailedProbe;
 use super::fixtures::{Flushes, remove_bypasses};
 use super::profile::{TestProfile, cases, has_failed, lost_requests, shared_cases};
-use super::stores::blind_spots;
+use super::stores;
 use super::subject::Subject;
-use super::targets::Reference;
-use crate::executor::{ExecuteError, Executor};
+use crate::executor::Executor;
 use crate::plan::service::{Point, PointKind, Survey};
 use crate::plan::{FaultScript, Plan, PlannedHost};
 use crate::run::nemeses::KILL;
@@ -38,7 +38,7 @@ pub(super) fn survey(
     limits: &Limits,
     restarts: bool,
     executor: &Executor<'_>,
-) -> Result<Subject, ExecuteError> {
+) -> Result<Subject, ProbeError> {
     let mut profile = TestProfile::of(baseline);
     let probe = profile.probe(plan);
     let ruled_out = overlap_ruled_out_by(plan, limits);
@@ -80,10 +80,9 @@ pub(super) fn survey(
     let caps = caps(requests(baseline), &points);
     remove_bypasses(&plan.hosts(), &baseline.facts.account.exchanges, &mut points);
     flushes.demote(&mut points);
-    let reference = Reference::new(&baseline.facts.account, &vocabulary);
-    points.iter_mut().for_each(|point| point.context.target = reference.target(point));
     let flush = flushes.prevent_overlap(is_clash).filter(|_| limits.swarm.clients);
     let clash = runs.clash.map(|run| fails_beside_itself(&run.conclusion.sentence));
+    let visibility = stores::examine(&probe, &baseline.facts.account, executor)?;
     let survey = Survey {
         duration: profile.duration,
         caps,
@@ -92,8 +91,8 @@ pub(super) fn survey(
         has_clash: is_clash && flush.is_none() && !may_clash(plan, baseline),
         cases: profile.cases,
         shared_cases: shared_cases(baseline),
-        sequence: reference.sequence,
-        blind_spots: blind_spots(&plan.hosts(), &baseline.facts.account),
+        blind_spots: visibility.blind_spots,
+        has_constant_state: visibility.is_constant,
     };
     Ok(Subject { survey: Some(survey), ..subject })
 }

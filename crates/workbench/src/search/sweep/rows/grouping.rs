@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::plan::cases::{Assertion, CaseResult, CaseVerdict, Cause, Extent, Template};
+use crate::plan::cases::{Assertion, CaseResult, CaseVerdict, Cause, Difference, Extent, Template};
 use crate::plan::service::stable_hash;
 use crate::search::sweep::SeedResult;
 
 /// What the failures of one row have in common, the most informative kind first.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Identity {
-    Effect { operation: String, extent: Extent, is_acknowledged: bool },
+    Effect { operation: String, extent: Extent, is_acknowledged: bool, data: Vec<String> },
     Request(String),
     Assertion(Template),
     Server(Template),
@@ -37,7 +37,8 @@ impl Identity {
             Some(Cause::Effect(effect)) => Self::Effect {
                 operation: effect.operation.clone(),
                 extent: effect.extent,
-                is_acknowledged: effect.is_acknowledged,
+                is_acknowledged: effect.breaks_promise(),
+                data: effect.differences.iter().map(Difference::identity).collect(),
             },
             Some(Cause::Request(name)) => Self::Request(name.clone()),
             None => Self::Assertion(template),
@@ -48,8 +49,8 @@ impl Identity {
     pub(super) fn name(&self) -> String {
         const LETTERS: &[u8; 16] = b"bcdfghkmnprstvwz";
         let hash = stable_hash(&match self {
-            Self::Effect { operation, extent, is_acknowledged } => {
-                format!("effect {} {is_acknowledged} {operation}", *extent as u8)
+            Self::Effect { operation, extent, is_acknowledged, data } => {
+                format!("effect {} {is_acknowledged} {operation}{}", *extent as u8, data.concat())
             }
             Self::Request(name) => format!("request {name}"),
             Self::Assertion(message) => format!("assertion {}", message.as_str()),

@@ -1,12 +1,13 @@
 //! A row as text and as a value of the results.
 
 use std::fmt::Write as _;
+use std::iter;
 
 use glomers_check::Value;
 use glomers_protocol::text::{count, escape, list};
 
 use super::CaseRow;
-use crate::plan::cases::{CaseVerdict, Cause, Effect, Write};
+use crate::plan::cases::{CaseVerdict, Cause, Difference, Effect, Extent, Write};
 use crate::text::{bounded, joined};
 
 /// The page and the results have whole messages.
@@ -55,8 +56,17 @@ impl CaseRow {
         }
     }
 
-    /// The writes of its effect, each with a label that says what became of it.
+    /// The differences in the data, and then the writes behind them. Each line has a label.
     pub fn writes(&self) -> Vec<(&'static str, String)> {
+        let mut data = Vec::new();
+        if let Some(effect) = self.effect() {
+            let differences = ends(effect.differences.iter().map(ToString::to_string).collect());
+            data.extend(iter::once("data").chain(iter::repeat("")).zip(differences));
+            if effect.extent == Extent::Part && !effect.remains.is_empty() {
+                let names = effect.remains.iter().map(|name| format!("`{name}`"));
+                data.push(("written", list(names, MAX_LINES)));
+            }
+        }
         let writes = self.effect().into_iter().flat_map(|it| it.writes.chunk_by(Write::eq));
         let writes = writes.map(|equal| match equal.len() {
             1 => (equal[0].outcome.name(), equal[0].name.clone()),
@@ -66,7 +76,7 @@ impl CaseRow {
             let names = list(&self.other_writes, self.other_writes.len());
             ("also", format!("missing or repeated in other seeds: {names}"))
         });
-        writes.chain(others).collect()
+        data.into_iter().chain(writes).chain(others).collect()
     }
 
     /// The indented lines that explain it. Text from programs is escaped.
@@ -92,7 +102,7 @@ impl CaseRow {
     fn message_lines(&self) -> Vec<(&'static str, String)> {
         let others = self.other_messages.iter().map(|it| it.lines().next().unwrap_or_default());
         let others = others.map(|line| without_middle(line, CONTEXT_CHARS)).collect();
-        let labeled = |label, lines| std::iter::once(label).chain(std::iter::repeat("")).zip(lines);
+        let labeled = |label, lines| iter::once(label).chain(iter::repeat("")).zip(lines);
         labeled("message", excerpt(&self.message)).chain(labeled("also", ends(others))).collect()
     }
 
@@ -120,11 +130,19 @@ impl CaseRow {
 
 fn effect_value(effect: &Effect, other_writes: Value) -> Value {
     let write = |it: &Write| Value::record([("name", &*it.name), ("outcome", it.outcome.name())]);
+    let difference = |it: &Difference| {
+        Value::record([
+            ("table", Value::string(&it.table)),
+            ("field", it.field.as_ref().map_or(Value::Nil, Value::string)),
+            ("text", Value::string(it.to_string())),
+        ])
+    };
     Value::record([
         ("headline", Value::string(effect.headline())),
         ("operation", Value::string(&effect.operation)),
         ("extent", serde_json::json!(effect.extent).as_str().map_or(Value::Nil, Value::from)),
-        ("acknowledged?", effect.is_acknowledged.into()),
+        ("acknowledged?", effect.breaks_promise().into()),
+        ("differences", Value::Vector(effect.differences.iter().map(difference).collect())),
         ("writes", Value::Vector(effect.writes.iter().map(write).collect())),
         ("other-writes", other_writes),
     ])

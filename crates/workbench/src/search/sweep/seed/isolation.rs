@@ -12,14 +12,6 @@ use crate::search::sweep::probe::profile::expectations;
 /// Where the results don't show which case reaches a point, this many are tried.
 const MAX_CANDIDATES: usize = 64;
 
-/// Which cases run beside a planned fault.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::search::sweep) enum Scope {
-    /// Only its own, if possible.
-    Case,
-    Suite,
-}
-
 impl Seed {
     /// Selects a case that passes alone, and then reaches the point of the fault. The seeds of a
     /// sweep share the runs that show this. Each repetition of a point gets another case.
@@ -31,14 +23,14 @@ impl Seed {
         let point = trial.as_ref().and_then(|trial| trial.point.as_ref());
         let mut earlier_repetitions = 0..point.map_or(0, |point| point.context.repetition);
         for name in std::mem::take(&mut self.cases).into_iter().take(MAX_CANDIDATES) {
-            let alone = &self.setup.baselines.of_case(&name, execute)?.account;
+            let alone = &*self.setup.baselines.of_case(&name, execute)?;
             if !self.passes_alone(&name, &alone.test.cases) {
                 continue;
             }
             let mut plan = suite.clone();
             if let Some(trial) = &trial {
                 let Some(isolated) = trial.isolated(&name, &suite.hosts(), alone) else { continue };
-                plan = self.setup.plan_of(self.trial.insert(isolated), self.number);
+                plan = self.setup.plan_of(self.trial.insert(isolated), suite.seed);
             }
             plan.test_rules.extend(expectations(alone).chain([TestRule::Only(name)]));
             self.plan = CheckedPlan::new(plan)?;

@@ -1,5 +1,6 @@
 //! Long faults of each role of a service.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use glomers_check::internal::CompactSort;
@@ -8,9 +9,10 @@ use glomers_protocol::NodeId;
 use super::Strategy;
 use crate::plan::service::{Point, PointKind, Survey};
 use crate::plan::{Plan, PlannedHost};
+use crate::search::points::role;
 use crate::search::sweep::setup::{Reason, Setup, require};
 use crate::search::sweep::turn::{Draft, Turn};
-use crate::search::trial::{self, Action, Outage, Trial};
+use crate::search::trial::{self, Action, ERRORS_OF_LEAK, Outage, Trial};
 
 pub(super) const STRATEGY: Strategy = Strategy {
     name: "outages",
@@ -29,8 +31,6 @@ pub(super) const STRATEGY: Strategy = Strategy {
 const SHORT: Duration = Duration::from_secs(8);
 const MEDIUM: Duration = Duration::from_secs(70);
 const LONG: Duration = Duration::from_secs(600);
-/// So many cases fail in a busy outage, which is more than most pools have connections.
-const BUSY_CASES: usize = 32;
 /// Each role gets the outages of one group before any gets the next.
 const OUTAGES: [&[(Outage, Duration)]; 3] = [
     &[(Outage::Kill, SHORT), (Outage::Flap, Duration::from_secs(48)), (Outage::Pause, SHORT)],
@@ -65,6 +65,10 @@ fn plan(turn: &Turn<'_>) -> Draft {
 fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
     let (plan, hosts, mut trials) = (&setup.base, setup.base.hosts(), Vec::new());
     for (round, group) in OUTAGES.into_iter().enumerate() {
+        // The longest outages must come last.
+        if group[0].1 == LONG {
+            trials.extend(pauses_of_rivals(&hosts, survey));
+        }
         for role in hosts[..plan.nodes.len()].chunk_by(|one, other| one.role == other.role) {
             let allowed = group.iter().filter(|(kind, _)| match kind {
                 Outage::Kill | Outage::Flap | Outage::Busy(_) => role[0].accepts("kill"),
@@ -75,6 +79,45 @@ fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
                 Outage::Vanish => setup.may_lose_power(&role[0]),
             });
             trials.extend(allowed.map(|&it| outage(plan, survey, role, it, round)));
+        }
+    }
+    trials
+}
+
+/// Pauses a server at each request that another one sends too. Such servers may share a lease, which
+/// can end between any check and the write that relies on it.
+fn pauses_of_rivals(hosts: &[PlannedHost], survey: &Survey) -> Vec<Trial> {
+    let is_server = |name: &NodeId| hosts.iter().any(|it| it.name == *name && !it.kind.is_driver());
+    let mut calls = Vec::from_iter(&survey.points);
+    calls.retain(|it| {
+        it.kind == PointKind::Request && it.after_kill_of.is_none() && is_server(&it.src)
+    });
+    let mut trials = Vec::new();
+    for point in calls.iter().filter(|it| it.context.repetition == 0 && !it.context.is_routine) {
+        let Some(host) = hosts.iter().find(|host| host.name == point.src) else { continue };
+        // A rival that waits for the lease sends only some of the same requests.
+        let is_rival = |other: &NodeId| {
+            let words = |src: &NodeId| {
+                BTreeSet::from_iter(
+                    calls
+                        .iter()
+                        .filter(|it| it.src == *src && it.dest == point.dest)
+                        .map(|it| &it.words),
+                )
+            };
+            *other != host.name
+                && (role(hosts, other) == host.role
+                    || !words(other).is_disjoint(&words(&host.name)))
+        };
+        // The test waits for the reply to its own request, so nothing else happens meanwhile.
+        let is_in_background = point.context.within.is_none();
+        if is_in_background && host.accepts("pause") && hosts.iter().any(|it| is_rival(&it.name)) {
+            let pause = Action::Outage {
+                kind: Outage::Pause,
+                hosts: vec![host.name.clone()],
+                lasts: MEDIUM,
+            };
+            trials.push(Trial::new(pause, Some(point), survey.duration));
         }
     }
     trials
@@ -100,7 +143,7 @@ fn outage(
     let has_caller =
         requests.iter().any(|it| hosts.contains(&it.dest) && plan.nodes.contains(&it.src));
     if (kind, lasts) == (Outage::Kill, MEDIUM) && has_caller && !plan.test_options().runs_once {
-        kind = Outage::Busy(BUSY_CASES.div_ceil(survey.cases.len().max(1)));
+        kind = Outage::Busy(ERRORS_OF_LEAK.div_ceil(survey.cases.len().max(1)));
     }
     Trial::new(Action::Outage { kind, hosts, lasts }, point, survey.duration)
 }

@@ -1,6 +1,6 @@
 //! One fault at each kind of request and sync of a service's test.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use glomers_check::internal::CompactSort;
 use glomers_protocol::NodeId;
@@ -12,7 +12,7 @@ use crate::plan::service::{Context, Point, PointKind, Survey, TestRule};
 use crate::run::requests::{MIN_WAIT, name};
 use crate::search::points::is_commit;
 use crate::search::sweep::setup::{Reason, Setup, require};
-use crate::search::trial::{Action, Pass, Trial};
+use crate::search::trial::{Action, ERRORS_OF_LEAK, Pass, Trial};
 
 pub(super) const STRATEGY: Strategy = Strategy {
     name: "points",
@@ -28,6 +28,9 @@ pub(super) const STRATEGY: Strategy = Strategy {
 
 /// The order of the faults at one point, on the scale of the penalties for points.
 const RANKS: [usize; 8] = [0, 0, 1, 4, 8, 10, 12, 12];
+
+/// A script has a line for each loss, so only this many kinds of requests are lost repeatedly.
+const MAX_REPEATED_REQUESTS: usize = 24;
 
 fn applies(setup: &Setup) -> Result<(), Reason> {
     let survey = setup.survey()?;
@@ -107,16 +110,40 @@ fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
             } else {
                 Pass::Rest
             };
-            let needs_reconnection = point.context.is_only_handshake && may_lose && !is_own;
             let trial = Trial::new(action, Some(point), survey.duration);
-            ranked.push((
-                (pass, RANKS[rank] + penalty),
-                Trial { loses_retries, pass, needs_reconnection, ..trial },
-            ));
+            ranked.push(((pass, RANKS[rank] + penalty), Trial { loses_retries, pass, ..trial }));
         }
     }
     ranked.compact_sort_by_key(|(rank, _)| *rank);
-    ranked.into_iter().map(|(_, trial)| trial).collect()
+    ranked.into_iter().map(|(_, trial)| trial).chain(repeated_losses(setup, survey)).collect()
+}
+
+/// One trial for each pair of servers, with many errors on one boot. Each execution of the test is
+/// a new process, so only a server can leak.
+fn repeated_losses(setup: &Setup, survey: &Survey) -> Vec<Trial> {
+    let hosts = setup.base.hosts();
+    let may_reset = |name: &NodeId| hosts.iter().any(|it| it.name == *name && it.accepts("reset"));
+    let mut pairs = BTreeMap::<_, BTreeSet<&String>>::new();
+    for Point { kind, src, dest, words, after_kill_of, .. } in &survey.points {
+        let is_usual_call = *kind == PointKind::Request && after_kill_of.is_none();
+        if is_usual_call && setup.base.nodes.contains(src) && (may_reset(src) || may_reset(dest)) {
+            pairs.entry((src, dest)).or_default().insert(words);
+        }
+    }
+    let executions = match setup.base.test_options().runs_once {
+        true => 1,
+        false => ERRORS_OF_LEAK.div_ceil(survey.cases.len().max(1)).max(2),
+    };
+    let trial = |((src, dest), requests): ((&NodeId, &NodeId), BTreeSet<&String>)| {
+        let requests = requests.into_iter().take(MAX_REPEATED_REQUESTS).cloned().collect();
+        let (src, dest) = (src.clone(), dest.clone());
+        Trial::new(
+            Action::RepeatedLosses { src, dest, requests, executions },
+            None,
+            survey.duration,
+        )
+    };
+    pairs.into_iter().map(trial).collect()
 }
 
 /// Whether a lost request stays lost, so that the sender's error path runs.

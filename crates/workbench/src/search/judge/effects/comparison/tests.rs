@@ -1,99 +1,135 @@
-use super::Answer::{Failure, Unknown, Usual};
+use std::time::Duration;
+
 use super::*;
-use crate::plan::service::stable_hash;
 
-/// Each step has a name, and the records that it adds (`+`) and removes (`-`). The name of a
-/// worker's commit begins with `w:`, and `expire` is no commit.
-fn writes(steps: &str) -> Writes<'_> {
-    let (mut commits, mut data, mut records) = (Vec::new(), Data::default(), vec!["a=9", "b=0"]);
-    for step in iter::once("expire").chain(steps.split_terminator(", ")) {
-        let (name, changes) = step.split_once(' ').unwrap_or((step, ""));
-        for (sign, record) in changes.split_whitespace().map(|change| change.split_at(1)) {
-            if sign == "+" {
-                records.push(record);
-            } else {
-                records.remove(records.iter().position(|old| *old == record).expect("it exists"));
-            }
-        }
-        let count = commits.len();
-        commits.extend(
-            (name != "expire").then(|| Commit { name, is_of_request: !name.starts_with("w:") }),
-        );
-        let mut hashes =
-            Vec::from_iter(records.iter().map(|record| u64::from(stable_hash(record))));
-        hashes.sort_unstable();
-        data.add(&"db".into(), (count..commits.len()).collect(), hashes);
+/// One store, with a line for each part of the text.
+fn data(text: &str) -> Data {
+    let mut lines = Vec::from_iter(text.split("; ").filter(|it| !it.is_empty()).map(str::to_owned));
+    lines.sort();
+    let clock =
+        Clock { now: Duration::from_secs(1_700_000_000), elapsed: Duration::from_secs(125) };
+    Data { stores: [("db".into(), lines.into())].into(), clock }
+}
+
+/// The differences from one of the readings `[before, after]`.
+fn compare(reference: [&str; 2], noise: &Noise, actual: &str, moment: Moment) -> String {
+    let [before, after] = reference.map(data);
+    let mismatch = Reference::new(&before, &after, noise).compare(&data(actual), moment);
+    Vec::from_iter(mismatch.differences.iter().map(ToString::to_string)).join("; ")
+}
+
+fn assert_rows(noise: &Noise, rows: &[([&str; 2], &str, &str)]) {
+    for &(reference, actual, expected) in rows {
+        assert_eq!(compare(reference, noise, actual, Moment::After), expected, "{actual}");
     }
-    Writes { commits, data: Some(data) }
 }
 
-#[track_caller]
-fn check(expected: &str, actual: &str, answer: Answer, row: &str) {
-    let (expected, actual) = (writes(expected), writes(actual));
-    let effect = Comparison { request: "POST", answer, expected, actual }.effect();
-    let describe = |effect: Effect| {
-        format!("{}: {}", effect.headline(), Vec::from_iter(effect.wrong_writes()).join(", "))
-    };
-    assert_eq!(effect.map(describe).unwrap_or_default(), row);
-}
-
-const TRANSFER: &str = "debit -a=9 +a=8, credit -b=0 +b=1";
-
-#[test]
-fn a_failed_request_has_all_of_its_effects_or_none() {
-    check(TRANSFER, "", Failure, "");
-    check(TRANSFER, TRANSFER, Failure, "");
-    check(TRANSFER, "log +error", Failure, "");
-    check(TRANSFER, "debit -a=9 +a=8, refund -a=8 +a=9", Failure, "");
-    check(TRANSFER, "debit -a=9 +a=8, w:finish -b=0 +b=1", Failure, "");
-    check("touch, credit -b=0 +b=1", "touch", Failure, "");
-    check(TRANSFER, "debit -a=9 +a=8", Unknown, "");
-    check(TRANSFER, "debit -a=9 +a=8", Failure, "POST is half done: credit");
-    check("commit +x +y", "insert +y", Failure, "POST is half done: commit");
-    check("set -a=9 +a=8, set -b=0 +b=1", "set -a=9 +a=8", Failure, "POST is half done: set");
+fn seeded(own: &str, other: &str) -> Noise {
+    let mut noise = Noise::default();
+    noise.learn_from_seed(&data(own), &data(other));
+    noise
 }
 
 #[test]
-fn an_acknowledged_request_has_all_of_its_effects() {
-    check(TRANSFER, "", Usual, "POST is acknowledged, but has no effect: debit, credit");
-    check(TRANSFER, "credit -b=0 +b=1", Usual, "POST is acknowledged, but half done: debit");
-    check("insert +id=1", "insert +id=2", Usual, "");
-    check("cache +page, expire -page", "", Usual, "");
-}
-
-#[test]
-fn a_repeated_write_counts_if_it_changes_the_result() {
-    let twice = "POST takes effect twice: add";
-    check("add +x", "add +x, add", Usual, "");
-    check("add +id=1", "add +id=1, undo -id=1, add +id=2", Usual, "");
-    check("add -b=0 +b=1", "add -b=0 +b=1, undo -b=1 +b=0, add -b=0 +b=1", Usual, "");
-    check("add +x", "add +x, add +x", Usual, twice);
-    check("add -b=0 +b=1", "add -b=0 +b=1, add -b=1 +b=2", Failure, twice);
-    check("add +n=1, expire -n=1", "add +n=1, add -n=1 +n=2, expire -n=2", Usual, twice);
-    check("add +x, remove -x", "add +x, add +x, remove -x", Usual, twice);
-}
-
-#[test]
-fn a_lock_must_be_released_or_expire() {
-    let locked = "lock +l, add +x, unlock -l";
-    check(locked, "lock +l, expire -l", Failure, "");
-    check(locked, "lock +l, add +x, expire -l", Usual, "");
-    check(locked, "lock +l, expire -l, lock +l, add +x, unlock -l", Usual, "");
-    check(locked, "lock +l, add +x", Failure, "POST is half done: unlock");
-}
-
-#[test]
-fn a_job_may_be_delivered_again_but_not_executed_again() {
-    let job = "push +j, w:pop -j, w:send +m";
-    check(job, "push +j, push +j, w:pop -j, w:send +m, w:pop -j, w:send", Usual, "");
-    check(job, "push +j, w:pop -j", Usual, "w:send is missing after the recovery: w:send");
-    check(
-        job,
-        "push +j, w:pop -j, w:send +m, w:send +m",
-        Usual,
-        "w:send takes effect twice: w:send",
+fn a_difference_says_what_became_of_the_usual_change() {
+    assert_rows(
+        &Noise::default(),
+        &[
+            (["mail a", "mail a; mail b"], "mail b; mail a", ""),
+            (["mail a", "mail a; mail b"], "mail a; mail b; mail b", "2 records in `mail`, not 1"),
+            (["mail a", "mail a; mail b"], "mail a", "no record in `mail`, not 1"),
+            (["job a", ""], "job a", "1 record in `job`, not 0"),
+            (["sum 100", "sum 90"], "sum 80", "`sum.2` has changed more than once"),
+            (["sum 100", "sum 90"], "sum 100", "`sum.2` is not updated"),
+            (["", "order:7 25"], "order:7 0", "`order:*.2` has another value"),
+            (["", "seen 1699999900"], "seen 1699999910", ""),
+            (["", "until 1700003600"], "until 1700007200", "`until.2` has changed more than once"),
+        ],
     );
-    let duplicate = "push +j, push +j, w:pop -j, w:send +m, w:pop -j, w:send +m";
-    check(job, duplicate, Usual, "POST takes effect twice: w:send");
-    check(&format!("order +o, {job}"), "order +o", Failure, "POST is half done: w:send");
+}
+
+#[test]
+fn a_generated_field_may_have_any_value_but_a_blank_one() {
+    let noise = seeded("user:qwe token-a 25", "user:rty token-b 25");
+    let reference = ["", "user:qwe token-a 25"];
+    assert_rows(
+        &noise,
+        &[
+            (reference, "user:qwe token-c 25", ""),
+            (reference, "user:qwe null 25", "`user:*.2` has another value"),
+            (reference, "user:qwe token-c 26", "`user:*.3` has another value"),
+            (reference, "user:qwe token-c 25; user:qwe token-d 25", "2 records in `user:*`, not 1"),
+        ],
+    );
+}
+
+#[test]
+fn the_update_of_a_generated_field_still_has_to_happen_once() {
+    let (noise, reference) = (seeded("sum 63", "sum 11"), ["sum 100", "sum 63"]);
+    assert_rows(
+        &noise,
+        &[
+            (reference, "sum 50", ""),
+            (reference, "sum 100", "`sum.2` is not updated"),
+            (reference, "sum 26", "`sum.2` has changed more than once"),
+        ],
+    );
+    assert_ne!(compare(reference, &noise, "sum 50", Moment::Before), "");
+}
+
+#[test]
+fn a_sequence_is_noise_and_a_counter_is_not() {
+    let reference = ["", "order 1 book; visits 1"];
+    let second = ["order 1 book; visits 1", "order 1 book; order 2 book; visits 2"];
+    let ([before, after], [earlier, later]) = (reference.map(data), second.map(data));
+    let mut noise = Noise::default();
+    noise.learn_from_repetition([&before, &after], [&earlier, &later]);
+    assert_rows(
+        &noise,
+        &[
+            (reference, "order 2 book; visits 1", ""),
+            (reference, "order 2 book; visits 2", "`visits.2` has changed more than once"),
+        ],
+    );
+}
+
+#[test]
+fn the_writes_of_an_idle_service_hide_no_others_in_their_tables() {
+    let after = "count beats 9; count orders 1; event tick 1; event order 2";
+    let later = "count beats 15; count orders 1; event tick 1; event order 2; event tick 3";
+    let mut noise = Noise::default();
+    noise.learn_from_idling(&data(after), &data(later));
+    let reference = ["count beats 9; event tick 1", after];
+    assert_rows(
+        &noise,
+        &[
+            (reference, "count beats 8; count orders 1; event order 2", ""),
+            (
+                reference,
+                "count beats 8; count orders 2; event order 2; event order 2",
+                "`count.3` has changed more than once; 2 records in `event`, not 1",
+            ),
+        ],
+    );
+}
+
+#[test]
+fn whatever_is_ignored_is_listed() {
+    let noise = seeded("user a 1699999900", "user b 1699999901");
+    let (before, after) = (data(""), data("user a 1699999900"));
+    let reference = Reference::new(&before, &after, &noise);
+    let ignored = reference.compare(&data("user c 1699999950"), Moment::After).ignored;
+    let ignored = Vec::from_iter(ignored.iter().map(|it| (it.name.as_str(), it.variation)));
+    assert_eq!(ignored, [("user.2", Variation::Generated), ("user.3", Variation::Time)]);
+}
+
+#[test]
+fn one_surplus_is_found_among_thousands_of_generated_records() {
+    let table = |seed: usize, count: usize| {
+        let line = |index: usize| format!("session token-{}", (index * 7_919 + seed) % 1_000_003);
+        Vec::from_iter((0..count).map(line)).join("; ")
+    };
+    let (usual, noise) = (table(0, 2_000), seeded(&table(0, 2_000), &table(1, 2_000)));
+    let differences = compare(["", &usual], &noise, &table(2, 2_001), Moment::After);
+    assert_eq!(differences, "2,001 records in `session`, not 2,000");
 }

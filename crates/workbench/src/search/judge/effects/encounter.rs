@@ -1,0 +1,128 @@
+//! What the test has seen of the operation that a fault has met.
+
+use std::time::Duration;
+
+use glomers_protocol::NodeId;
+
+use super::operation::{Layout, Operation, Step, Steps};
+use crate::plan::cases::Gap;
+use crate::run::account::Account;
+use crate::run::requests::{Status, name};
+use crate::run::test_host::CaseRun;
+
+/// An operation, in the runs with and without the fault.
+pub(super) struct Encounter<'a> {
+    pub(super) case: &'a CaseRun,
+    pub(super) usual: Steps<'a>,
+    pub(super) actual: Steps<'a>,
+    pub(super) operation: Operation,
+    /// When the fault began.
+    pub(super) start: Duration,
+}
+
+/// What the test may assume about the data.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Answer {
+    /// The operation has taken effect.
+    Acknowledged,
+    /// A direct call has failed, and its case has gone on and failed later. Either a library has
+    /// hidden the error, or the case reports it late.
+    MaybeHidden,
+    /// It may or may not have taken effect.
+    Failed,
+}
+
+/// The case that ran at this time, or else the last one before it.
+pub(super) fn case_at(account: &Account, time: Duration) -> Option<&CaseRun> {
+    let cases = account.test.cases.iter().filter(|case| case.period.start <= time);
+    let cases = cases.filter(|case| !case.execution.is_final);
+    cases.max_by_key(|case| (case.period.end.min(time), case.has_failed(), !case.is_shared))
+}
+
+impl Encounter<'_> {
+    /// The operation's first request.
+    pub(super) fn request(&self) -> &Step<'_> {
+        &self.usual.all[self.operation.usual.start]
+    }
+
+    /// Its requests under the fault, with their retries.
+    pub(super) fn attempts(&self) -> &[Step<'_>] {
+        let end = self.operation.actual_end;
+        &self.actual.all[self.operation.usual.start.min(end)..end]
+    }
+
+    /// Whether the test has sent it straight to one of these stores, as a library does.
+    pub(super) fn is_direct(&self, stores: &[NodeId]) -> bool {
+        let request = &self.request().exchange.request;
+        stores.contains(&request.dest) && !name::is_route(&request.name)
+    }
+
+    /// Whether the fault has cost any attempt its usual reply.
+    pub(super) fn is_disturbed(&self) -> bool {
+        !self.attempts().iter().all(|attempt| self.has_usual_status(attempt))
+    }
+
+    /// Why the test can't be held after the operation, if it can't.
+    pub(super) fn obstacle(&self, layout: Layout) -> Option<Gap> {
+        let has_reply = self.attempts().last().is_some_and(|it| it.exchange.status().is_some());
+        (layout == Layout::Embedded && !has_reply).then_some(Gap::TestWentOn)
+    }
+
+    pub(super) fn answer(&self, run: &Account, stores: &[NodeId]) -> Answer {
+        let Operation { usual, actual_end, has_rejoined } = &self.operation;
+        let attempts = self.attempts();
+        let last_attempts = &attempts[attempts.len().saturating_sub(usual.len())..];
+        let has_usual_status = last_attempts.iter().all(|it| self.has_usual_status(it));
+        let precedes_fault = |step: &Step<'_>| step.replied_at().is_some_and(|at| at < self.start);
+        if has_usual_status && attempts.iter().all(precedes_fault) {
+            return Answer::Acknowledged;
+        }
+        if !has_rejoined {
+            return Answer::Failed;
+        }
+
+        // An error may have any status, so the test must also have accepted the reply.
+        let resumed_at = self.actual.all.get(*actual_end).map_or(Duration::MAX, Step::at);
+        let is_rejected = self.case.failures.iter().any(|failure| failure.at <= resumed_at);
+        if self.is_direct(stores) {
+            let mut cases = run.test.cases.iter().filter(|it| it.execution == self.case.execution);
+            return match &self.case.failures[..] {
+                _ if !cases.any(CaseRun::has_failed) => Answer::Acknowledged,
+                _ if is_rejected => Answer::Failed,
+                _ if has_usual_status => Answer::Acknowledged,
+                [failure] if failure.is_open() => Answer::MaybeHidden,
+                _ => Answer::Failed,
+            };
+        }
+        let is_opaque = last_attempts.iter().any(|it| it.exchange.status() == Some(Status::Other));
+        let may_be_error = is_opaque && self.case.has_failed();
+        if has_usual_status && !is_rejected && !may_be_error {
+            Answer::Acknowledged
+        } else {
+            Answer::Failed
+        }
+    }
+
+    fn has_usual_status(&self, attempt: &Step<'_>) -> bool {
+        let mut usual = self.usual.all[self.operation.usual.clone()].iter();
+        usual.any(|step| step.exchange.status() == attempt.exchange.status())
+    }
+
+    /// Whether a direct call precedes further writes of its case, and then the failure. A case
+    /// arranges, acts and then reads the result, so such a call may be a fixture's.
+    pub(super) fn may_be_fixture(&self) -> bool {
+        let Some(failure) = self.case.failures.first() else { return false };
+        let is_write = |step: &Step<'_>| step.exchange.synced_at.is_some();
+        let later = &self.actual.all[self.operation.actual_end..];
+        let last_read = later.iter().rposition(|step| !is_write(step) && step.at() < failure.at);
+        let mut between = later[..last_read.unwrap_or(0)].iter();
+        between.any(|step| is_write(step) && step.name != self.request().name)
+    }
+
+    /// The earlier steps that may have caused work in the background, the latest first. A series of
+    /// polls counts once.
+    pub(super) fn earlier_steps(&self) -> impl Iterator<Item = usize> {
+        let steps = &self.usual.all;
+        (0..self.operation.usual.start).rev().filter(|&it| steps[it].name != steps[it + 1].name)
+    }
+}

@@ -1,0 +1,461 @@
+//! The readings that one fault needs. Most faults leave the data exactly as it is without them, and
+//! need only one. Each further reading is taken only while a difference remains.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use glomers_protocol::NodeId;
+
+use super::comparison::{Mismatch, Moment, Reference};
+use super::data::Data;
+use super::encounter::{Answer, Encounter, case_at};
+use super::noise::Noise;
+use super::operation::{Layout, Operation, Steps};
+use super::readings::{self, Cut, Wait};
+use super::writes::Commits;
+use super::{Anomaly, FaultedRun, Stop};
+use crate::plan::Plan;
+use crate::plan::cases::{DataCheck, Deviation, Difference, Effect, Flaw, Gap};
+use crate::run::account::Account;
+use crate::run::nemeses::Fault;
+use crate::run::nemeses::script::Statement;
+use crate::run::requests::name;
+use crate::search::bypass::bypassed_stores;
+use crate::search::judge::baselines::{Baselines, FixedParts, observing, varied, without_fault};
+use crate::search::judge::runs::{Abort, Runs};
+use crate::workloads::test_program::execution;
+
+/// A service gets this long to repair its data. Reconcilers and the visibility timeouts of queues
+/// commonly take up to a minute and a half.
+const REPAIR_TIME: Duration = Duration::from_secs(120);
+/// An idle service is observed for this long, which covers the heartbeats of once a minute.
+const IDLE_TIME: Duration = Duration::from_secs(65);
+/// Work in the background is traced to one of this many earlier requests.
+const MAX_EARLIER_STEPS: usize = 4;
+
+struct Examination<'a, 'r> {
+    run: &'a FaultedRun<'a>,
+    baselines: &'a Baselines,
+    runs: &'a mut Runs<'r>,
+    /// The plans of the runs with and without the fault, which end with the case's execution.
+    faulted_plan: &'a Plan,
+    usual_plan: &'a Plan,
+    usual_run: &'a Account,
+    encounter: &'a Encounter<'a>,
+    layout: Layout,
+    parts: &'a FixedParts,
+    /// The hosts with the key `state`.
+    stores: &'a [NodeId],
+    answer: Answer,
+    check: DataCheck,
+}
+
+/// Data that a correct service would not have.
+struct Finding {
+    /// The index of the step to which it belongs.
+    step: usize,
+    /// From the data after that step.
+    differences: Vec<Difference>,
+    /// From the data before it.
+    remains: Vec<Difference>,
+}
+
+pub(super) fn examine(
+    run: &FaultedRun<'_>,
+    baselines: &Baselines,
+    runs: &mut Runs<'_>,
+) -> Result<(DataCheck, Option<Anomaly>), Stop> {
+    let hosts = run.plan.hosts();
+    let stores = Vec::from_iter(hosts.iter().filter(|it| it.has_state).map(|it| it.name.clone()));
+    let start = run.faults[0].period().start;
+    if stores.is_empty() {
+        return Err(Gap::NoState.into());
+    }
+    if run.plan.concurrency > 1 || run.earlier.iter().any(|fault| fault.period().end >= start) {
+        return Err(Gap::NoReference.into());
+    }
+
+    // The run without the fault shows what the test would have done.
+    let case = case_at(run.account, start).ok_or(Gap::NoOperation)?;
+    let faulted_plan = &observing(run.plan, case.execution.index + 1);
+    let usual_plan = &without_fault(faulted_plan, run.earlier);
+    let usual_run = &*baselines.run(usual_plan.clone(), runs)?;
+    let last_case = usual_run.test.cases.iter().map(|case| case.period.end).max();
+    let common = last_case.map_or(start, |end| end.min(start));
+    if usual_run.test.digest.before(common) != run.account.test.digest.before(common) {
+        return Err(Abort::Diverged.into());
+    }
+
+    let (parts, layout) = (&baselines.parts(run.plan, runs)?, Layout::of(usual_run, case, start));
+    let steps = |run| Steps::of(run, case.execution.index, layout, parts).ok_or(Gap::NoOperation);
+    let (usual, actual) = (steps(usual_run)?, steps(run.account)?);
+    let operation = Operation::find(&usual, &actual, start, case).ok_or(Gap::NoOperation)?;
+    let encounter = &Encounter { case, usual, actual, operation, start };
+    if let Some(gap) = encounter.obstacle(layout) {
+        return Err(gap.into());
+    }
+    let receiver = &encounter.request().exchange.request.dest;
+    if encounter.is_disturbed() && bypassed_stores(&hosts, &usual_run.exchanges).contains(receiver)
+    {
+        return Err(Gap::Fixture.into());
+    }
+
+    let mut examination = Examination {
+        run,
+        baselines,
+        runs,
+        faulted_plan,
+        usual_plan,
+        usual_run,
+        encounter,
+        layout,
+        parts,
+        stores: &stores,
+        answer: encounter.answer(run.account, &stores),
+        check: DataCheck { is_compared: true, ..DataCheck::default() },
+    };
+    let anomaly = examination.anomaly()?;
+    Ok((examination.check, anomaly))
+}
+
+impl<'a> Examination<'a, '_> {
+    fn anomaly(&mut self) -> Result<Option<Anomaly>, Stop> {
+        let mut wait = self.wait(REPAIR_TIME)?;
+        let mut finding = self.compare(wait)?;
+        if finding.is_some() && self.run.recovery > REPAIR_TIME {
+            wait = self.wait(self.run.recovery)?;
+            finding = self.compare(wait)?;
+        }
+        if finding.is_none() {
+            finding = self.expired_repetition(wait)?;
+        }
+
+        // The traffic does not show where one of several requests ends, or one call of a library.
+        let (encounter, is_direct) = (self.encounter, self.encounter.is_direct(self.stores));
+        let has =
+            |finding: &Finding, kind| finding.differences.iter().any(|it| it.deviation == kind);
+        if encounter.operation.is_concurrent() {
+            self.check.gaps.insert(Gap::ConcurrentRequests);
+            finding.take_if(|it| !has(it, Deviation::Repeated));
+        } else if is_direct {
+            self.check.gaps.insert(Gap::DirectCall);
+            let is_missing =
+                |it: &Finding| has(it, Deviation::Missing) && self.answer != Answer::Failed;
+            finding.take_if(|it| !has(it, Deviation::Repeated) && !is_missing(it));
+        }
+        let Some(finding) = finding else { return Ok(None) };
+
+        let is_repeated = has(&finding, Deviation::Repeated);
+        let flaw = match wait {
+            Wait::For(_) => Some(Flaw::ShortWait),
+            _ if is_direct && is_repeated && encounter.may_be_fixture() => Some(Flaw::MaybeFixture),
+            _ => None,
+        };
+        let needs_symptom = self.answer == Answer::MaybeHidden && !is_repeated;
+        let effect = self.effect(finding, wait)?;
+        Ok(Some(Anomaly { effect, flaw, needs_symptom, case: encounter.case.clone() }))
+    }
+
+    /// When to read the data, so that the service has had this time after the faults and the hold.
+    fn wait(&mut self, repair_time: Duration) -> Result<Wait, Stop> {
+        let cuts = [self.faulted_cut(), self.cut_after()];
+        let ends = self.run.faults.iter().map(|fault| fault.period().end);
+        let wait = Wait::at_least_until(
+            ends.fold(cuts[0].at.max(cuts[1].at), Duration::max) + repair_time,
+        );
+        if self.layout == Layout::Remote {
+            return Ok(wait);
+        }
+
+        // A test that shares its application's host keeps running, and may stop waiting.
+        let replays = [self.faulted_replay(wait)?, self.replay(cuts[1], wait)?];
+        let timeouts = cuts.iter().zip(&replays).filter_map(|(cut, replay)| cut.timeout_in(replay));
+        let Some(timeout) = timeouts.min() else { return Ok(wait) };
+        self.check.gaps.insert(Gap::ShortWait);
+        Ok(Wait::before(timeout))
+    }
+
+    /// `None` if the data is right. Learns about the noise only as much as that takes.
+    fn compare(&mut self, wait: Wait) -> Result<Option<Finding>, Stop> {
+        let (actual, after) = (self.read_faulted(wait)?, self.read(self.cut_after(), wait)?);
+        let mut noise = Noise::default();
+        if self.accepts(Reference::new(&after, &after, &noise).compare(&actual, Moment::After)) {
+            return Ok(None);
+        }
+        let mut step = self.encounter.operation.usual.start;
+        let mut before = self.read(self.cut_before(step), wait)?;
+        if self.is_right(&Reference::new(&before, &after, &noise), &actual) {
+            return Ok(None);
+        }
+
+        self.learn_from_seed(&mut noise, &after, wait)?;
+        if self.is_right(&Reference::new(&before, &after, &noise), &actual) {
+            return Ok(None);
+        }
+        if let Wait::Until(time) = wait {
+            let later = self.read(self.cut_after(), Wait::Until(time + IDLE_TIME))?;
+            noise.learn_from_idling(&after, &later);
+        }
+        let reference = Reference::new(&before, &after, &noise);
+        if self.is_right(&reference, &actual) {
+            return Ok(None);
+        }
+
+        // A worker may still have been busy with an earlier request, while the test only polled.
+        let differences = reference.compare(&actual, Moment::After).differences;
+        if let Some(earlier) = self.origin(&differences, [&before, &after], &noise, wait)? {
+            (step, before) = earlier;
+            self.answer = Answer::Acknowledged;
+        }
+        if differences.iter().any(|difference| difference.field.is_some()) {
+            self.learn_from_repetition(&mut noise, step, [&before, &after], wait)?;
+        }
+        let reference = Reference::new(&before, &after, &noise);
+        if self.is_right(&reference, &actual) {
+            return Ok(None);
+        }
+
+        let Mismatch { differences, ignored } = reference.compare(&actual, Moment::After);
+        self.check.ignored.extend(ignored);
+        let remains = reference.compare(&actual, Moment::Before).differences;
+        Ok(Some(Finding { step, differences, remains }))
+    }
+
+    /// Whether the operation has taken effect once, or has failed and has had no effect.
+    fn is_right(&mut self, reference: &Reference<'_>, actual: &Data) -> bool {
+        self.accepts(reference.compare(actual, Moment::After))
+            || self.answer == Answer::Failed
+                && self.accepts(reference.compare(actual, Moment::Before))
+    }
+
+    /// Whether a comparison has found only noise, which is then recorded.
+    fn accepts(&mut self, Mismatch { differences, ignored }: Mismatch) -> bool {
+        if differences.is_empty() {
+            self.check.ignored.extend(ignored);
+        }
+        differences.is_empty()
+    }
+
+    /// The earlier step that has caused some differences, and the data before it. `None` if the
+    /// operation itself writes to their tables, or if no step does and it writes anything.
+    fn origin(
+        &mut self,
+        differences: &[Difference],
+        [before, after]: [&Data; 2],
+        noise: &Noise,
+        wait: Wait,
+    ) -> Result<Option<(usize, Data)>, Stop> {
+        let changes =
+            |old| Reference::new(old, after, noise).compare(old, Moment::After).differences;
+        let is_related = |changes: &[Difference]| {
+            changes.iter().any(|change| differences.iter().any(|it| it.table == change.table))
+        };
+        let own = changes(before);
+        // What an operation leaves behind when it fails is its own, in any table.
+        if is_related(&own) || !own.is_empty() && self.answer == Answer::Failed {
+            return Ok(None);
+        }
+        let mut last_write = None;
+        for step in self.encounter.earlier_steps().take(MAX_EARLIER_STEPS) {
+            let data = self.read(self.cut_before(step), wait)?;
+            let changes =
+                Reference::new(&data, after, noise).compare(&data, Moment::After).differences;
+            if is_related(&changes) {
+                return Ok(Some((step, data)));
+            }
+            if own.is_empty() && !changes.is_empty() {
+                last_write.get_or_insert((step, data));
+            }
+        }
+        Ok(last_write)
+    }
+
+    fn learn_from_seed(&mut self, noise: &mut Noise, after: &Data, wait: Wait) -> Result<(), Stop> {
+        let plan = varied(self.usual_plan);
+        let execution = self.encounter.case.execution.index;
+        let step = self.encounter.operation.usual.start;
+        if let Some([_, other]) = self.read_variant(&plan, execution, step, wait)? {
+            noise.learn_from_seed(after, &other);
+        }
+        Ok(())
+    }
+
+    fn learn_from_repetition(
+        &mut self,
+        noise: &mut Noise,
+        step: usize,
+        first: [&Data; 2],
+        wait: Wait,
+    ) -> Result<(), Stop> {
+        if self.usual_plan.test_options().runs_once || !self.run.earlier.is_empty() {
+            return Ok(());
+        }
+        let plan = Plan { operations: Some(vec![execution(0); 2]), ..self.usual_plan.clone() };
+        let plan = Plan { time_limit: plan.time_limit + self.encounter.usual.end, ..plan };
+        if let Some([before, after]) = self.read_variant(&plan, 1, step, wait)? {
+            noise.learn_from_repetition(first, [&before, &after]);
+        }
+        Ok(())
+    }
+
+    /// The data before a step and after the operation, in one execution of another run without the
+    /// fault. `None` if that run does not get there.
+    fn read_variant(
+        &mut self,
+        plan: &Plan,
+        execution: usize,
+        step: usize,
+        wait: Wait,
+    ) -> Result<Option<[Data; 2]>, Stop> {
+        let (run, Encounter { usual, operation, .. }) =
+            (&*self.baselines.run(plan.clone(), self.runs)?, self.encounter);
+        let Some(steps) = Steps::of(run, execution, self.layout, self.parts) else {
+            return Ok(None);
+        };
+        let start = steps.before(steps.counterpart(usual, step));
+        let end = steps.after(steps.counterpart(usual, operation.usual.end));
+        let wait = wait.delayed(end.saturating_sub(self.cut_after().at));
+        let mut read = |at| {
+            let replay = self.replay(Cut { plan, run, layout: self.layout, at }, wait)?;
+            Ok::<_, Stop>(readings::data(&replay))
+        };
+        Ok(read(start)?.zip(read(end)?).map(Into::into))
+    }
+
+    /// A number that the operation has changed twice, in a record that expires before the wait
+    /// ends. A rate limit has such counters. Only a repeated request can have done that.
+    fn expired_repetition(&mut self, wait: Wait) -> Result<Option<Finding>, Stop> {
+        let (step, after_cut) = (self.encounter.operation.usual.start, self.cut_after());
+        let requests = |Cut { run, at, .. }: Cut<'_>| {
+            let requests = run.exchanges.iter().map(|exchange| &exchange.request);
+            requests.filter(|it| it.at <= at && self.stores.contains(&it.dest)).count()
+        };
+        if requests(self.faulted_cut()) <= requests(after_cut) {
+            return Ok(None);
+        }
+
+        // A store may still be down at these early readings.
+        let at_once = Wait::For(Duration::ZERO);
+        let Some(after) = readings::data(&*self.replay(after_cut, at_once)?) else {
+            return Ok(None);
+        };
+        let (late, noise) = (self.read(after_cut, wait)?, Noise::default());
+        let mut expiring = after.since(&late, &noise.random_words);
+        expiring.retain(|_, sides| sides.new.len() > sides.old.len());
+        if expiring.is_empty() {
+            return Ok(None);
+        }
+        let replays = [self.faulted_replay(at_once)?, self.replay(self.cut_before(step), at_once)?];
+        let [Some(actual), Some(before)] = replays.map(|it| readings::data(&it)) else {
+            return Ok(None);
+        };
+
+        let reference = Reference::new(&before, &after, &noise);
+        let mut differences = reference.compare(&actual, Moment::After).differences;
+        differences.retain(|it| {
+            (it.deviation, it.counts) == (Deviation::Repeated, None)
+                && expiring.keys().any(|(_, table)| *table == it.table)
+        });
+        let remains = differences.clone();
+        Ok((!differences.is_empty()).then_some(Finding { step, differences, remains }))
+    }
+
+    /// Names a finding after its request, and adds the commits that explain it.
+    fn effect(&mut self, finding: Finding, wait: Wait) -> Result<Effect, Stop> {
+        let Finding { step, differences, remains } = finding;
+        let (first, cuts) =
+            (&self.encounter.usual.all[step], [self.faulted_cut(), self.cut_after()]);
+        let replays = [self.faulted_replay(wait)?, self.replay(cuts[1], wait)?];
+        let is_own = step == self.encounter.operation.usual.start;
+        let runs = [0, 1].map(|side| {
+            let end = if is_own { cuts[side].at } else { self.encounter.usual.after(step + 1) };
+            (&*replays[side], first.at()..end)
+        });
+        let commits = Commits::new(runs, self.stores, self.parts);
+        let tables = Vec::from_iter(differences.iter().chain(&remains).map(|it| it.table.as_str()));
+
+        let request = &first.exchange.request;
+        let operation = match (commits.first(), first.name.split_once(':')) {
+            // Requests over TLS are told apart by what they write.
+            (Some(commit), _) if name::is_opaque(&first.name) && !name::is_opaque(commit) => {
+                format!("the request with {commit}")
+            }
+            // Each case chooses keys of its own.
+            (_, Some((start, _)))
+                if self.stores.contains(&request.dest) && !name::is_route(start) =>
+            {
+                format!("{start}:*")
+            }
+            _ => first.name.clone(),
+        };
+        let (writes, is_acknowledged) = (commits.writes(&tables), self.answer != Answer::Failed);
+        let remains = remains.iter().map(Difference::name).collect();
+        Ok(Effect::new(operation, is_acknowledged, writes, differences, remains))
+    }
+
+    fn faulted_cut(&self) -> Cut<'a> {
+        let at = self.encounter.actual.after(self.encounter.operation.actual_end);
+        Cut { plan: self.faulted_plan, run: self.run.account, layout: self.layout, at }
+    }
+
+    fn cut_after(&self) -> Cut<'a> {
+        let at = self.encounter.usual.after(self.encounter.operation.usual.end);
+        Cut { plan: self.usual_plan, run: self.usual_run, layout: self.layout, at }
+    }
+
+    fn cut_before(&self, step: usize) -> Cut<'a> {
+        Cut { at: self.encounter.usual.before(step), ..self.cut_after() }
+    }
+
+    /// A replay without the fault, which the seeds of a sweep share.
+    fn replay(&mut self, cut: Cut<'_>, wait: Wait) -> Result<Arc<Account>, Stop> {
+        let replay = self.baselines.run(cut.plan(wait), self.runs)?;
+        if cut.is_repeated_in(&replay) { Ok(replay) } else { Err(Abort::Diverged.into()) }
+    }
+
+    fn faulted_replay(&mut self, wait: Wait) -> Result<Arc<Account>, Stop> {
+        let cut = self.faulted_cut();
+        let replay = self.runs.execute(cut.plan(wait))?;
+        if cut.is_repeated_in(&replay) { Ok(replay) } else { Err(Abort::Diverged.into()) }
+    }
+
+    fn read(&mut self, cut: Cut<'_>, wait: Wait) -> Result<Data, Stop> {
+        Ok(readings::data(&*self.replay(cut, wait)?).ok_or(Gap::StateFailed)?)
+    }
+
+    /// The data under the fault, without the stores that were allowed to forget theirs.
+    fn read_faulted(&mut self, wait: Wait) -> Result<Data, Stop> {
+        let replay = self.faulted_replay(wait)?;
+        if replay.hits().count()
+            <= self.run.earlier.len().min(replay.faults.len().saturating_sub(1))
+        {
+            return Err(Gap::NotRepeated.into());
+        }
+        let mut data = readings::data(&replay).ok_or(Gap::StateFailed)?;
+        if data.stores.len() < self.stores.len() {
+            self.check.gaps.insert(Gap::StateFailed);
+        }
+        for store in forgetful_stores(self.run) {
+            data.stores.remove(&store);
+            self.check.gaps.insert(Gap::Forgetful);
+        }
+        if data.stores.is_empty() { Err(Gap::Forgetful.into()) } else { Ok(data) }
+    }
+}
+
+/// The stores that the faults have restarted, and that are `volatile` or keep nothing in files.
+fn forgetful_stores(run: &FaultedRun<'_>) -> BTreeSet<NodeId> {
+    let restarts = |statement: &Statement, host: &NodeId| match &statement.fault {
+        Some(Fault::Kill(hosts) | Fault::Deploy(hosts)) => hosts.contains(host),
+        _ => false,
+    };
+    let mut stores = BTreeSet::new();
+    for (host, files) in run.plan.hosts().into_iter().zip(&run.account.file_uses) {
+        let is_forgetful = host.is_volatile || !(files.has_synced || files.has_written);
+        if host.has_state && is_forgetful && run.faults.iter().any(|it| restarts(it, &host.name)) {
+            stores.insert(host.name);
+        }
+    }
+    stores
+}

@@ -1,0 +1,65 @@
+use super::*;
+use crate::plan::cases::CaseResult;
+use crate::run::requests::samples::request;
+use crate::run::test_host::samples::passed_case;
+
+/// One request per second. A name with `!` has no reply, and one with `+` has status 200.
+fn exchanges(names: &str) -> Vec<Exchange> {
+    let exchange = |(second, word): (u64, &str)| {
+        let mut exchange = request(word.trim_end_matches(['!', '+']), second);
+        exchange.reply.take_if(|_| word.ends_with('!'));
+        if let Some(reply) = exchange.reply.as_mut().filter(|_| word.ends_with('+')) {
+            reply.status = Status::Http(*b"200");
+        }
+        exchange
+    };
+    (0..).zip(names.split(' ')).map(exchange).collect()
+}
+
+fn steps(exchanges: &[Exchange]) -> Steps<'_> {
+    let all = exchanges.iter().map(|it| Step { name: it.request.name.clone(), exchange: it });
+    Steps { all: all.collect(), layout: Layout::Remote, end: Duration::MAX }
+}
+
+/// Where the first request ends under a fault that meets it, and whether the test has rejoined.
+fn end_of_first(usual: &str, actual: &str, case_end_s: u64) -> (usize, bool) {
+    let (usual, actual) = (exchanges(usual), exchanges(actual));
+    let case = passed_case(CaseResult::WHOLE, Duration::ZERO..Duration::from_secs(case_end_s));
+    let found = Operation::find(&steps(&usual), &steps(&actual), REACTION_TIME, &case).unwrap();
+    (found.actual_end, found.has_rejoined)
+}
+
+#[test]
+fn a_retry_lasts_until_the_test_rejoins_its_usual_requests() {
+    for (usual, actual, expected) in [
+        ("pay get", "pay get", (1, true)),
+        ("pay get", "pay! pay! pay get", (3, true)),
+        ("pay", "pay! pay", (2, true)),
+        ("pay get", "pay! login pay get", (3, true)),
+        ("commit get", "commit! begin insert commit get", (4, true)),
+        // The test sends the same request twice on purpose.
+        ("pay pay get", "pay! pay pay get", (2, true)),
+        ("pay pay get", "pay! pay get", (1, true)),
+        ("pay+ pay+ get", "pay+ pay+ flush", (1, true)),
+        // It polls for longer.
+        ("pay get get end", "pay! pay get get get end", (2, true)),
+        // It gives up, and cleans up.
+        ("pay get flush", "pay! flush", (1, false)),
+        ("pay get flush", "pay! pay! flush", (2, false)),
+    ] {
+        assert_eq!(end_of_first(usual, actual, 99), expected, "{actual}");
+    }
+}
+
+#[test]
+fn the_request_of_the_next_case_is_no_retry() {
+    assert_eq!(end_of_first("pay get pay get", "pay! pay get", 0), (1, false));
+}
+
+#[test]
+fn requests_that_are_in_flight_together_are_one_operation() {
+    let mut all = exchanges("login pay pay get");
+    all[1].reply.as_mut().unwrap().sent_at = Duration::from_millis(2_500);
+    let groups = [0, 1, 2, 3].map(|index| steps(&all).group(index));
+    assert_eq!(groups, [0..1, 1..3, 1..3, 3..4]);
+}
