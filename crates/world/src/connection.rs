@@ -110,6 +110,11 @@ impl Connection {
         }
     }
 
+    /// Whether both ends are on one host.
+    pub(crate) fn is_loopback(&self) -> bool {
+        self.initiator == self.acceptor
+    }
+
     /// An event in words: `n0 sent 5 bytes (hash 0000beef) on connection 7 (n0 to n1:80)`.
     pub fn describe(&self, event: ConnectionEvent) -> String {
         let Self { number, initiator, acceptor, port, .. } = self;

@@ -20,7 +20,9 @@ pub use crate::secrets::Secrets;
 pub use crate::world::hardware::{
     discarded_files, fail_change, file_changes, recovered_files, surroundings, thaw,
 };
-pub use crate::world::machines::{connection, hold_connection, reset_connection};
+pub use crate::world::machines::{
+    connection, hold_connection, reset_connection, withhold_own_requests,
+};
 pub use crate::world::stalls::take_census;
 pub use crate::world::work::work;
 

@@ -102,7 +102,7 @@ pub struct Surroundings {
     /// Whether they are [`refined`], and their output is masked. An older recording would
     /// take another course.
     pub is_refined: bool,
-    /// Their further behavior that an older recording lacks.
+    /// Their further behavior that an older recording lacks. Only a test exposes its loopback.
     pub features: Features,
     /// `None` if later runs are meant to see the files that they change.
     pub neighbors: Option<Neighbors>,
@@ -235,7 +235,10 @@ pub(crate) fn start_in_lockstep(
     }
     // A node that runs for seconds is usually stuck, but a server may be generating a key.
     let allows_long_computations = launch.purpose != Purpose::Node;
-    let program = Features { allows_long_computations, ..features }.apply_to(program);
+    // The application under test may run inside the test, and be called through a loopback port.
+    let exposes_loopback = features.exposes_loopback && launch.purpose == Purpose::Test;
+    let features = Features { allows_long_computations, exposes_loopback, ..features };
+    let program = features.apply_to(program);
     let program = if is_refined { refined(program) } else { program };
     let program = if call_log.is_some() { with_call_log(program) } else { program };
     let process = Process::start(&program).map_err(|source| match source {

@@ -6,7 +6,7 @@
 //! network's rules let it pass.
 //!
 //! - `machines`: addresses and host names; `localhost`: the ports that are published to a test.
-//! - `stream`: the state of one connection.
+//! - `stream`: the state of one connection; `loopback`: those of a test to its own listeners.
 //! - `sending`: turns a program's calls into segments; `transit`: when a segment passes;
 //!   `receiving`: hands segments to sockets.
 //! - `timeouts`: how an end gives up; `failures`: kills, power failures and injected resets.
@@ -15,6 +15,7 @@
 mod datagrams;
 mod failures;
 mod localhost;
+mod loopback;
 mod machines;
 mod receiving;
 mod sending;

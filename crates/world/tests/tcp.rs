@@ -2,6 +2,7 @@
 
 mod datagrams;
 mod faults;
+mod loopback;
 mod machines;
 mod options;
 

@@ -1,6 +1,9 @@
 //! A program as one host among the others of a run.
 
+use std::collections::BTreeMap;
+
 use crate::Program;
+use crate::net::ConnectionId;
 
 /// Behavior that a [`Program`] lacks by default.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -14,6 +17,9 @@ pub struct Features {
     /// A thread is preempted later, and its pauses grow more slowly. A loop that really waits then
     /// costs more real time.
     pub allows_long_computations: bool,
+    /// The caller carries the data of the TCP connections within the machine, as it does between
+    /// machines. See [`Hosting::take_loopback_pairs`].
+    pub exposes_loopback: bool,
 }
 
 impl Features {
@@ -32,4 +38,11 @@ pub trait Hosting {
     /// Records that it has printed a reply to a client. That renews its [budget](Program::budget),
     /// unless one of its threads is spinning.
     fn record_reply(&mut self);
+
+    /// The [exposed](Features::exposes_loopback) connections that the machine has made to itself
+    /// since the last call: the accepting end of each initiating end.
+    ///
+    /// Call it after [`take_socket_events`](crate::Process::take_socket_events), which has a
+    /// `Connect` for each of them. Unlike any other, such a connection is already established.
+    fn take_loopback_pairs(&mut self) -> BTreeMap<ConnectionId, ConnectionId>;
 }

@@ -1,7 +1,10 @@
-//! A program as a host of a run. Without a supervisor it has no volumes and no budget.
+//! A program as a host of a run. Without a supervisor it has no volumes, budget or sockets.
+
+use std::collections::BTreeMap;
 
 use super::Process;
 use crate::internal::host::Hosting;
+use crate::net::ConnectionId;
 
 impl Hosting for Process {
     fn watches_volumes(&self) -> bool {
@@ -14,5 +17,12 @@ impl Hosting for Process {
     fn record_reply(&mut self) {
         #[cfg(supervisor)]
         self.tree.record_reply();
+    }
+
+    fn take_loopback_pairs(&mut self) -> BTreeMap<ConnectionId, ConnectionId> {
+        #[cfg(supervisor)]
+        return self.tree.take_loopback_pairs();
+        #[cfg(not(supervisor))]
+        BTreeMap::new()
     }
 }

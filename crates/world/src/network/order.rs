@@ -240,6 +240,9 @@ impl Network {
 
     /// The latency of a TCP segment sent now. A scheduler does not control segments.
     pub(super) fn segment_latency(&mut self, now: Time, route: Route<'_>) -> Duration {
+        if route.src == route.dest {
+            return MIN_SEGMENT_LATENCY;
+        }
         let sample = |random: &mut Random| {
             let base = MIN_SEGMENT_LATENCY.mul_f64(1.0 + random.f64());
             base.saturating_add(self.options.latency.sample(random))

@@ -13,7 +13,7 @@ use crate::ids::HostRole;
 pub(crate) struct Route<'a> {
     pub(crate) src: &'a NodeId,
     pub(crate) dest: &'a NodeId,
-    /// Rules apply only between nodes.
+    /// Rules apply only between two different nodes.
     pub(crate) is_between_nodes: bool,
 }
 

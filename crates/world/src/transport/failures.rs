@@ -50,16 +50,17 @@ impl Stack<'_> {
         (machine.host, machine.is_off, machine.served_ports) = (None, is_off, served_ports);
     }
 
-    /// Applies `change` to each connection that has an end on this machine.
+    /// Applies `change` to each end of a connection that is on this machine.
     fn update_ends_at(
         &mut self,
         machine: MachineIndex,
         mut change: impl FnMut(&mut Self, &mut Stream, Side),
     ) {
         self.update_all(|stack, stream| {
-            let is_here = |side: &Side| stream.end(*side).machine == machine;
-            if let Some(side) = Side::BOTH.into_iter().find(is_here) {
-                change(stack, stream, side);
+            for side in Side::BOTH {
+                if stream.end(side).machine == machine {
+                    change(stack, stream, side);
+                }
             }
         });
     }

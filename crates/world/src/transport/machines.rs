@@ -68,6 +68,8 @@ pub(super) struct Machine {
     pub(super) loses_power: bool,
     /// Whether it has lost power, and so answers nothing.
     pub(super) is_off: bool,
+    /// Whether nothing arrives from the initiators of its connections to itself.
+    pub(super) withholds_own_requests: bool,
 }
 
 /// Identifies a [`Machine`].
@@ -96,6 +98,7 @@ impl Machines {
                 host: None,
                 loses_power: false,
                 is_off: false,
+                withholds_own_requests: false,
             })
         };
         let pairs = nodes.iter().enumerate().flat_map(|(index, node)| {

@@ -3,11 +3,13 @@
 use std::net::SocketAddrV4;
 use std::time::Duration;
 
+use glomers_lockstep::internal::host::Hosting;
 use glomers_lockstep::net::{ConnectionId, Port, SocketEvent};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::Stack;
 use super::localhost::Attempt;
+use super::machines::MachineIndex;
 use super::stream::{End, EndState, Payload, Stream};
 use crate::connection::{Connection, ConnectionEvent, ResetCause, Side};
 use crate::ids::HostIndex;
@@ -25,12 +27,16 @@ impl Stack<'_> {
     pub(crate) fn collect(&mut self, host: HostIndex) {
         let Some(process) = self.hosts[host.slot()].lockstep_mut() else { return };
         let (events, datagrams) = (process.take_socket_events(), process.take_datagrams());
+        let loopback_pairs = process.take_loopback_pairs();
         for datagram in datagrams {
             self.send_datagram(host, datagram);
         }
         for event in events {
             if let SocketEvent::Connect { connection, local, remote } = event {
-                self.connect(host, connection, local, remote);
+                match loopback_pairs.get(&connection) {
+                    Some(&peer) => self.adopt(host, [connection, peer], local, remote.port()),
+                    None => self.connect(host, connection, local, remote),
+                }
             } else if let Some(&(number, side)) =
                 self.transport.sockets.get(&(host, event.connection()))
             {
@@ -51,22 +57,35 @@ impl Stack<'_> {
         let Some((from, to)) = machines.running(host).zip(to) else {
             return self.refuse(host, Attempt::Connection(id));
         };
-        let remote = SocketAddrV4::new(machines[to].address, remote.port());
-        let number = self.transport.next_number;
-        let connection = Connection::new(
-            number,
-            (machines[from].name.clone(), local.port()),
-            (machines[to].name.clone(), remote.port()),
-        );
-        let ends = [End::new(from, local, self.now), End::new(to, remote, self.now)];
-        let is_between_nodes = !machines[from].is_exempt && !machines[to].is_exempt;
-        let mut stream = Stream::new(connection, ends, is_between_nodes);
-        self.record(&stream, ConnectionEvent::Opened);
+        let mut stream = self.open(from, local, to, remote.port());
         self.set_state(&mut stream, Side::Initiator, EndState::Connecting(host, id));
         self.send(&mut stream, Side::Initiator, Payload::Syn);
         self.watch_connect(&stream);
-        self.transport.streams.insert(number, Box::new(stream));
+        self.transport.streams.insert(stream.connection.number, Box::new(stream));
+    }
+
+    /// Numbers and records a new connection, which has no sockets yet.
+    pub(super) fn open(
+        &mut self,
+        from: MachineIndex,
+        local: SocketAddrV4,
+        to: MachineIndex,
+        port: u16,
+    ) -> Stream {
+        let machines = &self.transport.machines;
+        let connection = Connection::new(
+            self.transport.next_number,
+            (machines[from].name.clone(), local.port()),
+            (machines[to].name.clone(), port),
+        );
+        let remote = SocketAddrV4::new(machines[to].address, port);
+        let ends = [End::new(from, local, self.now), End::new(to, remote, self.now)];
+        let is_between_nodes = from != to && !machines[from].is_exempt && !machines[to].is_exempt;
+        let stream = Stream::new(connection, ends, is_between_nodes);
+
         self.transport.next_number += 1;
+        self.record(&stream, ConnectionEvent::Opened);
+        stream
     }
 
     fn handle_event(&mut self, stream: &mut Stream, side: Side, event: SocketEvent) {
@@ -115,6 +134,9 @@ impl Stack<'_> {
             connection: Some((stream.connection.number, from)),
             data: &data,
         });
+        if stream.connection.is_loopback() {
+            return self.send(stream, from, Payload::Data(data));
+        }
         let Some(mut rest) = self.split(&mut data, self.transport.split_probability) else {
             return self.send(stream, from, Payload::Data(data));
         };

@@ -71,6 +71,8 @@ pub(super) struct Queue {
     pub(super) wake_at: Option<Time>,
     /// Whether the journal says that it is held.
     pub(super) is_held: bool,
+    /// Whether the journal says that it is held for the rest of the run.
+    pub(super) has_withheld: bool,
     /// The rule that holds the first segment until the rule is removed.
     pub(super) holder: Option<RuleId>,
     /// How often the first segment was retransmitted.

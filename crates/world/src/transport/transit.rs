@@ -60,6 +60,9 @@ impl Stack<'_> {
                 continue;
             }
             match self.passage(stream, from) {
+                Passage::Open if self.is_withheld(stream, from) => {
+                    self.withhold_first(stream, from);
+                }
                 Passage::Open => self.deliver_first(stream, from),
                 Passage::Delayed(delay) => stream.queue(from).segments[0].due = now + delay,
                 Passage::Lost => self.lose_first(stream, from),

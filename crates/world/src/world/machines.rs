@@ -34,6 +34,13 @@ pub fn hold_connection(world: &mut World, number: u64, from: Side, rule: RuleId)
     world.with_transport(|stack| stack.hold_until(number, from, rule));
 }
 
+/// From now on, nothing arrives from the side that has opened a connection of `host` to itself: no
+/// data, even if it is in flight, and no close or reset. New connections are still established, and
+/// the replies to earlier requests still arrive. Only a test has such connections.
+pub fn withhold_own_requests(world: &mut World, host: HostIndex) {
+    world.with_transport(|stack| stack.withhold_own_requests(host));
+}
+
 impl World {
     /// Gives each program that starts from now on under virtual time an address and a host name.
     /// Its TCP connections and UDP datagrams then go through this world's latency, rules and
@@ -123,10 +130,10 @@ impl World {
         self.hosts[host.slot()].lockstep().map(Process::listeners).unwrap_or_default()
     }
 
-    /// Resets each open connection for which `select(initiator, acceptor)` is true, at both ends
-    /// at once. Returns the number of connections.
+    /// Resets each open connection between two hosts for which `select(initiator, acceptor)` is
+    /// true, at both ends at once. Returns the number of connections.
     pub fn reset_connections(&mut self, mut select: impl FnMut(&NodeId, &NodeId) -> bool) -> usize {
-        let select = |it: &Connection| select(&it.initiator, &it.acceptor);
+        let select = |it: &Connection| !it.is_loopback() && select(&it.initiator, &it.acceptor);
         self.with_transport(|stack| stack.reset(select)).unwrap_or(0)
     }
 

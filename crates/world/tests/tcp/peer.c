@@ -145,6 +145,13 @@ static const char *answer(void) {
     return dest;
 }
 
+// The parent continues with the next command, and the child with the one after `child`.
+static const char *fork_at_child(void) {
+    if (fork() != 0) return "parent";
+    while (strcmp(*words++, "child") != 0) continue;
+    return "child";
+}
+
 static const char *execute(const char *command) {
     static char text[100];
 #define IS(name) (strcmp(command, name) == 0)
@@ -165,6 +172,8 @@ static const char *execute(const char *command) {
     if (IS("linger")) return set_option(SOL_SOCKET, SO_LINGER);
     if (IS("syn-retries")) return preset_name = TCP_SYNCNT, preset_value = number(), "ok";
     if (IS("syn-timeout")) return preset_name = TCP_USER_TIMEOUT, preset_value = number(), "ok";
+    if (IS("fork")) return fork_at_child();
+    if (IS("child")) for (;;) pause();
     if (IS("answer")) return answer();
     if (IS("sleep")) return result(usleep(1000 * number()));
     if (IS("salt")) return salt = number(), "ok";

@@ -1,5 +1,6 @@
 //! The operations on a program that [`Process`](crate::Process) offers.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddrV4;
 use std::os::unix::process::ExitStatusExt;
@@ -54,7 +55,9 @@ impl Tree {
         let new_machine = |it| PrivateMachine::new(it, &program, provided);
         let machine = program.machine.as_ref().map(new_machine).transpose()?;
         let storage = Storage::new(&program, directory)?;
-        let new_stack = |network| Stack::new(network, &mut Rng::new(seed, Stream::Ports));
+        let exposes_loopback = program.features.exposes_loopback;
+        let new_stack =
+            |network| Stack::new(network, exposes_loopback, &mut Rng::new(seed, Stream::Ports));
         let net = program.network.clone().map(new_stack).transpose().map_err(io::Error::from)?;
         let Launched { tid, pidfd, is_open, stdin, stdout, stderr } =
             launch(&program, filter_for(&program))?;
@@ -284,6 +287,10 @@ impl Tree {
             stack.poll();
         }
         stack.take_events()
+    }
+
+    pub(crate) fn take_loopback_pairs(&mut self) -> BTreeMap<ConnectionId, ConnectionId> {
+        self.net.as_mut().map(Stack::take_loopback_pairs).unwrap_or_default()
     }
 
     pub(crate) fn served_ports(&self) -> ServedPorts {

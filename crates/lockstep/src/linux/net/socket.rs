@@ -173,7 +173,7 @@ pub(crate) struct Snapshot {
 /// Where the other end of a connection is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Route {
-    /// On another machine, so the caller receives the events.
+    /// On another machine, or on one that exposes its loopback. The caller receives the events.
     Network,
     /// On this machine; `None` while the listener's backlog is full.
     Loopback(Option<ConnectionId>),

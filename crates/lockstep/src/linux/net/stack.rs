@@ -52,6 +52,10 @@ pub(crate) struct Stack {
     congested: BTreeSet<ConnectionId>,
     /// The connections within this machine that no listener has admitted yet.
     unadmitted: BTreeSet<ConnectionId>,
+    /// Whether the caller carries the data of those that a listener has admitted.
+    exposes_loopback: bool,
+    /// The initiating and the accepting end of each such connection, until the caller takes them.
+    loopback_pairs: BTreeMap<ConnectionId, ConnectionId>,
     udp: BTreeMap<Inode, UdpSocket>,
     pub(crate) served_ports: ServedPorts,
     /// For each local port, the address of `localhost` to which it last sent a forwarded datagram.
@@ -83,7 +87,11 @@ pub(crate) struct Stack {
 }
 
 impl Stack {
-    pub(crate) fn new(network: Network, rng: &mut Rng) -> nix::Result<Stack> {
+    pub(crate) fn new(
+        network: Network,
+        exposes_loopback: bool,
+        rng: &mut Rng,
+    ) -> nix::Result<Stack> {
         Ok(Stack {
             network,
             wiring: Wiring::new()?,
@@ -92,6 +100,8 @@ impl Stack {
             connections: BTreeMap::new(),
             congested: BTreeSet::new(),
             unadmitted: BTreeSet::new(),
+            exposes_loopback,
+            loopback_pairs: BTreeMap::new(),
             udp: BTreeMap::new(),
             served_ports: ServedPorts::new(),
             forwarded: BTreeMap::new(),
@@ -253,6 +263,10 @@ impl Stack {
 
     pub(crate) fn take_events(&mut self) -> Vec<SocketEvent> {
         std::mem::take(&mut self.events)
+    }
+
+    pub(crate) fn take_loopback_pairs(&mut self) -> BTreeMap<ConnectionId, ConnectionId> {
+        std::mem::take(&mut self.loopback_pairs)
     }
 
     /// Queues an event for the other end. Consecutive events of a connection are merged if they are

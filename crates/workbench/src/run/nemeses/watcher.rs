@@ -107,7 +107,10 @@ impl Watcher {
         };
         let collect = collector();
         world.watch_connections(move |_, connection, event| {
-            if let ConnectionEvent::Sent { from, .. } = *event {
+            // No random fault can hit the reply of a host to itself.
+            if let ConnectionEvent::Sent { from, .. } = *event
+                && connection.initiator != connection.acceptor
+            {
                 let is_reply = from == Side::Acceptor;
                 collect(connection.host(from), connection.host(from.peer()), is_reply);
             }

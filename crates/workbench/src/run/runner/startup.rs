@@ -31,6 +31,7 @@ impl Runner<'_> {
         surroundings.features.has_ticking_counter = self.plan.has(Behavior::TICKING_COUNTER);
         surroundings.features.awaits_java_compiler = self.plan.has(Behavior::AWAITED_JAVA_COMPILER);
         surroundings.features.watches_volumes = self.plan.has(Behavior::WATCHED_VOLUMES);
+        surroundings.features.exposes_loopback = self.plan.has(Behavior::EXPOSED_LOOPBACK);
         surroundings.checkout = self.plan.cluster.as_ref().and_then(|it| self.plan.checkout(it));
         surroundings.neighbors = Some(Neighbors::default());
         for rule in &self.plan.test_rules {
