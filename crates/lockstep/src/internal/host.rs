@@ -17,8 +17,8 @@ pub struct Features {
     /// A thread is preempted later, and its pauses grow more slowly. A loop that really waits then
     /// costs more real time.
     pub allows_long_computations: bool,
-    /// The caller carries the data of the TCP connections within the machine, as it does between
-    /// machines. See [`Hosting::take_loopback_pairs`].
+    /// The caller carries the data of a TCP connection within the machine, if both ends belong to
+    /// one process or it begins with an HTTP request. See [`Hosting::take_loopback_pairs`].
     pub exposes_loopback: bool,
 }
 

@@ -111,7 +111,7 @@ impl Behavior {
     /// The launcher of every server listens for a clean stop, so that a run with a deploy equals
     /// the run without it until then.
     pub(crate) const ALWAYS_STOPPABLE: Self = Self::since(8);
-    /// The world carries the TCP connections of a test to its own listeners.
+    /// The world carries the TCP connections of a test to an application on its own host.
     pub(crate) const EXPOSED_LOOPBACK: Self = Self::since(8);
 
     const fn since(revision: u32) -> Self {

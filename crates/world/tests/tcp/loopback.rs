@@ -9,12 +9,16 @@ use glomers_world::{ConnectionEvent, HostIndex, Loss, Side};
 use super::machines::Machines;
 use crate::cluster::in_lockstep;
 
-/// Starts a test with a server and a client, which each continue with their commands.
-fn start(machines: &mut Machines, address: &str, server: &str, client: &str) -> HostIndex {
+fn start_test(machines: &mut Machines, commands: &str) -> HostIndex {
     surroundings(&mut machines.world).features.exposes_loopback = true;
-    let commands = format!("listen 80 fork accept {server} child connect {address} 80 {client}");
-    let spec = machines.spec("n1", &commands);
+    let spec = machines.spec("n1", commands);
     machines.world.add_test_machine("n1".into(), &spec).expect("the peer starts")
+}
+
+/// Starts a test that connects to itself. It then forks, so that each end has its own commands.
+fn start(machines: &mut Machines, address: &str, server: &str, client: &str) -> HostIndex {
+    let commands = format!("listen 80 connect {address} 80 fork close accept {server} child {client}");
+    start_test(machines, &commands)
 }
 
 #[test]
@@ -49,6 +53,23 @@ fn those_of_a_server_and_of_an_older_test_stay_within_their_machines() {
         machines.assert_results("n0", "read", &[(0, "ok")]);
         machines.assert_results("n1", "read", &[(0, "ok")]);
         assert_eq!(machines.events(), []);
+    });
+}
+
+#[test]
+fn between_two_processes_only_http_is_seen() {
+    in_lockstep(|| {
+        let run = |server: &str, client: &str| {
+            let mut machines = Machines::new();
+            let client = format!("connect 127.0.0.1 80 sleep 5 {client} read 1000000");
+            let server = format!("accept send-buffer 8192 {server} write 1000000");
+            start_test(&mut machines, &format!("listen 80 fork {server} child {client}"));
+            machines.run_until(1_000);
+            assert_eq!(machines.results("n1", "read").last().unwrap().1, "ok");
+            machines
+        };
+        assert_eq!(run("read-request", "request").sent_bytes(), 1_000_016);
+        assert_eq!(run("read 1 read-request", "write 1 request").events(), []);
     });
 }
 

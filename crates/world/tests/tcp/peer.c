@@ -12,6 +12,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#define REQUEST "GET / HTTP/1.1\r\n"
+
 static int listener, connection;
 static long written_count, read_count, read_calls, salt;
 static char **words;
@@ -152,6 +154,17 @@ static const char *fork_at_child(void) {
     return "child";
 }
 
+// Sends the first line of an HTTP request, which is not part of the sequence.
+static const char *request(void) {
+    return result(send(connection, REQUEST, strlen(REQUEST), MSG_NOSIGNAL));
+}
+
+static const char *read_request(void) {
+    char line[sizeof REQUEST] = "";
+    if (recv(connection, line, strlen(REQUEST), MSG_WAITALL) < 0) return error_name();
+    return strcmp(line, REQUEST) == 0 ? "ok" : "corrupt";
+}
+
 static const char *execute(const char *command) {
     static char text[100];
 #define IS(name) (strcmp(command, name) == 0)
@@ -172,6 +185,8 @@ static const char *execute(const char *command) {
     if (IS("linger")) return set_option(SOL_SOCKET, SO_LINGER);
     if (IS("syn-retries")) return preset_name = TCP_SYNCNT, preset_value = number(), "ok";
     if (IS("syn-timeout")) return preset_name = TCP_USER_TIMEOUT, preset_value = number(), "ok";
+    if (IS("request")) return request();
+    if (IS("read-request")) return read_request();
     if (IS("fork")) return fork_at_child();
     if (IS("child")) for (;;) pause();
     if (IS("answer")) return answer();

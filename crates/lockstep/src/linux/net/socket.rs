@@ -9,12 +9,15 @@ use super::address::Family;
 use super::options::{IPV6_ONLY, Options};
 pub(crate) use super::wire::Inode;
 use super::wire::{FAR_BUFFER_BYTES, Wire};
+use crate::linux::kernel::Id;
 use crate::net::{ConnectionId, KeepAlive, Tuning, WINDOW_BYTES};
 
 #[derive(Debug)]
 pub(crate) struct Socket {
     /// A sequence number, which orders sockets in the same way in every run.
     pub(super) number: u64,
+    /// The process that has created it, or its listener.
+    pub(super) creator: Id,
     pub(crate) family: Family,
     pub(crate) local: SocketAddr,
     pub(crate) options: Options,
@@ -89,6 +92,8 @@ pub(super) struct Connection {
     pub(super) local: SocketAddr,
     pub(super) remote: SocketAddr,
     pub(super) route: Route,
+    /// Whether it has opened a connection within the machine, which its first write may expose.
+    pub(super) is_exposable: bool,
     pub(super) phase: Phase,
     /// Whether `connect` or `accept` has returned it as established.
     pub(super) is_reported: bool,
@@ -126,6 +131,7 @@ impl Connection {
             local,
             remote,
             route,
+            is_exposable: false,
             phase,
             is_reported: false,
             unacknowledged_bytes: 0,
@@ -173,7 +179,7 @@ pub(crate) struct Snapshot {
 /// Where the other end of a connection is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Route {
-    /// On another machine, or on one that exposes its loopback. The caller receives the events.
+    /// On another machine, or on this one if it is exposed. The caller receives the events.
     Network,
     /// On this machine; `None` while the listener's backlog is full.
     Loopback(Option<ConnectionId>),

@@ -4,11 +4,13 @@
 //! - `table`: the lists of sockets in `/proc/net`;
 //! - `handshake`: listening, connecting and accepting;
 //! - `transfer`: sending, receiving, and the end of a connection;
+//! - `exposure`: which connections within the machine the caller sees;
 //! - `settings`, `timers`: the effects of options on a connection;
 //! - `datagrams`: UDP;
 //! - `name_server`: connections to the name server.
 
 mod datagrams;
+mod exposure;
 mod handshake;
 mod name_server;
 mod ports;
@@ -30,7 +32,7 @@ use super::options::Options;
 use super::socket::{Connection, Inode, Phase, Route, Snapshot, Socket, State};
 use super::udp::UdpSocket;
 use super::wire::Wiring;
-use crate::linux::kernel::{sockets, sys};
+use crate::linux::kernel::{Id, sockets, sys};
 use crate::linux::models::rng::Rng;
 use crate::net::{
     Arrival, ConnectionError, ConnectionId, Datagram, Network, ServedPorts, SocketEvent,
@@ -52,7 +54,7 @@ pub(crate) struct Stack {
     congested: BTreeSet<ConnectionId>,
     /// The connections within this machine that no listener has admitted yet.
     unadmitted: BTreeSet<ConnectionId>,
-    /// Whether the caller carries the data of those that a listener has admitted.
+    /// Whether the caller carries the data of some connections within this machine.
     exposes_loopback: bool,
     /// The initiating and the accepting end of each such connection, until the caller takes them.
     loopback_pairs: BTreeMap<ConnectionId, ConnectionId>,
@@ -127,6 +129,7 @@ impl Stack {
         &mut self,
         near: &OwnedFd,
         family: Family,
+        creator: Id,
         state: State,
     ) -> nix::Result<Inode> {
         if self.sockets.len() >= self.sweep_at_sockets {
@@ -140,9 +143,8 @@ impl Stack {
             self.udp.insert(inode, socket);
         }
         self.next_socket += 1;
-        let socket =
-            Socket { number: self.next_socket, family, local, options: Options::default(), state };
-        self.sockets.insert(inode, socket);
+        let (number, options) = (self.next_socket, Options::default());
+        self.sockets.insert(inode, Socket { number, creator, family, local, options, state });
         Ok(inode)
     }
 
@@ -263,10 +265,6 @@ impl Stack {
 
     pub(crate) fn take_events(&mut self) -> Vec<SocketEvent> {
         std::mem::take(&mut self.events)
-    }
-
-    pub(crate) fn take_loopback_pairs(&mut self) -> BTreeMap<ConnectionId, ConnectionId> {
-        std::mem::take(&mut self.loopback_pairs)
     }
 
     /// Queues an event for the other end. Consecutive events of a connection are merged if they are

@@ -62,7 +62,11 @@ impl Iterator for Events<'_> {
                     format!("The capture was cut at {seconds:.3} s. Later traffic has only sizes.");
                 self.notice = Some(timed(Row::new(RowKind::Notice, None, text)));
             }
+            // A test that calls itself may log at once what has become of the reply.
+            let is_own_reply =
+                row.kind == RowKind::Reply && row.payload_bytes.is_some() && row.host == row.peer;
             let is_input = matches!(row.kind, RowKind::Connection | RowKind::Recovery)
+                || is_own_reply
                 || event.operation().is_some_and(Operation::is_invoke);
             let author = row.host.clone().filter(|_| !is_input);
             return Some((timed(row), author));

@@ -74,7 +74,8 @@ pub(crate) fn created_socket(tree: &mut Tree, request: &Request, descriptor: i32
     let near = tree.tasks.copy(request, descriptor)?;
     let family = if request.int(0) == libc::AF_INET6 { Family::V6 } else { Family::V4 };
     let state = initial_state(tree, request)?;
-    tree.stack().add(&near, family, state)?;
+    let creator = tree.tasks.thread(request.id).process;
+    tree.stack().add(&near, family, creator, state)?;
     request.as_executed()
 }
 

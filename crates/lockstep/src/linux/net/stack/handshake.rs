@@ -111,11 +111,11 @@ impl Stack {
             };
             match self.enqueue(remote, local, Route::Loopback(Some(id))) {
                 Ok(peer) => {
-                    if self.exposes_loopback {
-                        self.expose(id, peer);
-                    } else {
-                        self.set_route(id, Route::Loopback(Some(peer)));
-                    }
+                    self.connections.entry(id).and_modify(|connection| {
+                        connection.route = Route::Loopback(Some(peer));
+                        connection.is_exposable = self.exposes_loopback;
+                    });
+                    self.expose_if_within_process(id);
                     self.cancel_timer(id);
                     self.arrive(id, Arrival::Accepted);
                 }
@@ -126,25 +126,6 @@ impl Stack {
                 Err(error) => self.arrive(id, Arrival::Failure(error)),
             }
         }
-    }
-
-    /// Hands a connection within this machine to the caller. The handshake has not left the
-    /// machine, so it took no time, and both ends have the addresses that Linux gives them.
-    fn expose(&mut self, id: ConnectionId, peer: ConnectionId) {
-        self.set_route(id, Route::Network);
-        self.set_route(peer, Route::Network);
-        self.loopback_pairs.insert(id, peer);
-
-        // The caller has seen none of the initiator's events so far.
-        let Connection { local, remote, keep_alive, tuning, .. } = self.connections[&id];
-        let [local, remote] = self.outbound(local, remote);
-        self.emit(Route::Network, SocketEvent::Connect { connection: id, local, remote });
-        self.emit(Route::Network, SocketEvent::KeepAlive { connection: id, settings: keep_alive });
-        self.emit(Route::Network, SocketEvent::Tuned { connection: id, tuning });
-    }
-
-    fn set_route(&mut self, id: ConnectionId, route: Route) {
-        self.connections.entry(id).and_modify(|connection| connection.route = route);
     }
 
     /// Handles a connection request from another machine.
@@ -233,8 +214,9 @@ impl Stack {
         };
         let id = backlog.pop_front().ok_or(Errno::ECONNABORTED)?;
         let (family, options) = (listener.family, listener.options.clone());
+        let creator = listener.creator;
         Wire::prepare(near)?;
-        let inode = self.add(near, family, State::Connected(id))?;
+        let inode = self.add(near, family, creator, State::Connected(id))?;
         let connection = self.connections.get_mut(&id).ok_or(Errno::ECONNABORTED)?;
         (connection.socket, connection.is_reported) = (Some(inode), true);
         let (local, remote, phase) = (connection.local, connection.remote, connection.phase);

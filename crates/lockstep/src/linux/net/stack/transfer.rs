@@ -26,15 +26,15 @@ impl Stack {
 
     /// Sends bytes for which there is [`room`](Self::room).
     pub(crate) fn send(&mut self, inode: Inode, bytes: Vec<u8>) {
-        if let State::Connected(id) = self.socket(inode).state
-            && let Some(connection) = self.connections.get_mut(&id)
-        {
-            connection.unacknowledged_bytes += bytes.len();
-            let route = connection.route;
-            self.emit(route, SocketEvent::Data { connection: id, bytes });
-            self.run_loopback();
-            self.watch_window(id);
-        }
+        let State::Connected(id) = self.socket(inode).state else { return };
+        self.expose_if_http(id, &bytes);
+
+        let Some(connection) = self.connections.get_mut(&id) else { return };
+        connection.unacknowledged_bytes += bytes.len();
+        let route = connection.route;
+        self.emit(route, SocketEvent::Data { connection: id, bytes });
+        self.run_loopback();
+        self.watch_window(id);
     }
 
     /// Makes a socket that has no room unwritable.
