@@ -4,11 +4,13 @@
 //! - `table`: the lists of sockets in `/proc/net`;
 //! - `handshake`: listening, connecting and accepting;
 //! - `transfer`: sending, receiving, and the end of a connection;
+//! - `exposure`: which connections within the machine the caller sees;
 //! - `settings`, `timers`: the effects of options on a connection;
 //! - `datagrams`: UDP;
 //! - `name_server`: connections to the name server.
 
 mod datagrams;
+mod exposure;
 mod handshake;
 mod name_server;
 mod ports;
@@ -30,7 +32,7 @@ use super::options::Options;
 use super::socket::{Connection, Inode, Phase, Route, Snapshot, Socket, State};
 use super::udp::UdpSocket;
 use super::wire::Wiring;
-use crate::linux::kernel::{sockets, sys};
+use crate::linux::kernel::{Id, sockets, sys};
 use crate::linux::models::rng::Rng;
 use crate::net::{
     Arrival, ConnectionError, ConnectionId, Datagram, Network, ServedPorts, SocketEvent,
@@ -52,6 +54,10 @@ pub(crate) struct Stack {
     congested: BTreeSet<ConnectionId>,
     /// The connections within this machine that no listener has admitted yet.
     unadmitted: BTreeSet<ConnectionId>,
+    /// Whether the caller carries the data of some connections within this machine.
+    exposes_loopback: bool,
+    /// The initiating and the accepting end of each such connection, until the caller takes them.
+    loopback_pairs: BTreeMap<ConnectionId, ConnectionId>,
     udp: BTreeMap<Inode, UdpSocket>,
     pub(crate) served_ports: ServedPorts,
     /// For each local port, the address of `localhost` to which it last sent a forwarded datagram.
@@ -83,7 +89,11 @@ pub(crate) struct Stack {
 }
 
 impl Stack {
-    pub(crate) fn new(network: Network, rng: &mut Rng) -> nix::Result<Stack> {
+    pub(crate) fn new(
+        network: Network,
+        exposes_loopback: bool,
+        rng: &mut Rng,
+    ) -> nix::Result<Stack> {
         Ok(Stack {
             network,
             wiring: Wiring::new()?,
@@ -92,6 +102,8 @@ impl Stack {
             connections: BTreeMap::new(),
             congested: BTreeSet::new(),
             unadmitted: BTreeSet::new(),
+            exposes_loopback,
+            loopback_pairs: BTreeMap::new(),
             udp: BTreeMap::new(),
             served_ports: ServedPorts::new(),
             forwarded: BTreeMap::new(),
@@ -117,6 +129,7 @@ impl Stack {
         &mut self,
         near: &OwnedFd,
         family: Family,
+        creator: Id,
         state: State,
     ) -> nix::Result<Inode> {
         if self.sockets.len() >= self.sweep_at_sockets {
@@ -130,9 +143,8 @@ impl Stack {
             self.udp.insert(inode, socket);
         }
         self.next_socket += 1;
-        let socket =
-            Socket { number: self.next_socket, family, local, options: Options::default(), state };
-        self.sockets.insert(inode, socket);
+        let (number, options) = (self.next_socket, Options::default());
+        self.sockets.insert(inode, Socket { number, creator, family, local, options, state });
         Ok(inode)
     }
 

@@ -113,7 +113,9 @@ impl Stack {
                 Ok(peer) => {
                     self.connections.entry(id).and_modify(|connection| {
                         connection.route = Route::Loopback(Some(peer));
+                        connection.is_exposable = self.exposes_loopback;
                     });
+                    self.expose_if_within_process(id);
                     self.cancel_timer(id);
                     self.arrive(id, Arrival::Accepted);
                 }
@@ -212,8 +214,9 @@ impl Stack {
         };
         let id = backlog.pop_front().ok_or(Errno::ECONNABORTED)?;
         let (family, options) = (listener.family, listener.options.clone());
+        let creator = listener.creator;
         Wire::prepare(near)?;
-        let inode = self.add(near, family, State::Connected(id))?;
+        let inode = self.add(near, family, creator, State::Connected(id))?;
         let connection = self.connections.get_mut(&id).ok_or(Errno::ECONNABORTED)?;
         (connection.socket, connection.is_reported) = (Some(inode), true);
         let (local, remote, phase) = (connection.local, connection.remote, connection.phase);
