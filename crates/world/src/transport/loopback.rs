@@ -36,12 +36,10 @@ impl Stack<'_> {
         }
     }
 
-    /// Whether the first segment of a direction must never arrive. Flow control still does, or the
-    /// acceptor would block in a long reply.
+    /// Whether the first segment of a direction must never arrive. Flow control still does.
     pub(super) fn is_withheld(&self, stream: &Stream, from: Side) -> bool {
         let end = stream.end(from);
-        from == Side::Initiator
-            && stream.connection.is_loopback()
+        stream.connection.is_loopback()
             && self.transport.machines[end.machine].withholds_own_requests
             && !matches!(end.outgoing.segments[0].payload, Payload::WindowUpdate(_))
     }

@@ -34,9 +34,9 @@ pub fn hold_connection(world: &mut World, number: u64, from: Side, rule: RuleId)
     world.with_transport(|stack| stack.hold_until(number, from, rule));
 }
 
-/// From now on, nothing arrives from the side that has opened a connection of `host` to itself: no
-/// data, even if it is in flight, and no close or reset. New connections are still established, and
-/// the replies to earlier requests still arrive. Only a test has such connections.
+/// From now on, nothing arrives on the connections of `host` to itself: no request or reply, even
+/// if it is in flight, and no close or reset. New connections are still established. Only a test
+/// has such connections.
 pub fn withhold_own_requests(world: &mut World, host: HostIndex) {
     world.with_transport(|stack| stack.withhold_own_requests(host));
 }

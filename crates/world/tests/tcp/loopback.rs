@@ -17,7 +17,8 @@ fn start_test(machines: &mut Machines, commands: &str) -> HostIndex {
 
 /// Starts a test that connects to itself. It then forks, so that each end has its own commands.
 fn start(machines: &mut Machines, address: &str, server: &str, client: &str) -> HostIndex {
-    let commands = format!("listen 80 connect {address} 80 fork close accept {server} child {client}");
+    let commands =
+        format!("listen 80 connect {address} 80 fork close accept {server} child {client}");
     start_test(machines, &commands)
 }
 
@@ -157,17 +158,17 @@ fn the_requests_on_a_new_connection_are_withheld_too() {
 }
 
 #[test]
-fn a_host_whose_own_requests_are_withheld_still_replies_and_calls_others() {
+fn a_host_whose_own_requests_are_withheld_gets_no_reply_but_calls_others() {
     in_lockstep(|| {
         let mut machines = Machines::new();
         machines.start("n0", "listen 80 accept read 7");
-        let server = "sleep 20 write 1000000 connect n0 80 write 7";
-        let test = start(&mut machines, "127.0.0.1", server, "sleep 15 write 5 read 1000000");
+        let server = "sleep 20 write 5 connect n0 80 write 7";
+        let test = start(&mut machines, "127.0.0.1", server, "sleep 15 write 5 read 5");
         machines.run_until(10);
         withhold_own_requests(&mut machines.world, test);
         machines.run_until(1_000);
 
-        assert_eq!(machines.results("n1", "read")[0].1, "ok");
+        machines.assert_results("n1", "read", &[]);
         assert_eq!(machines.results("n0", "read")[0].1, "ok");
     });
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use glomers_node::Time;
 use glomers_world::World;
-use glomers_world::internal::thaw;
+use glomers_world::internal::{thaw, withhold_own_requests};
 
 use super::contact::CLOCK_ERROR;
 use crate::plan::Plan;
@@ -24,6 +24,8 @@ pub(super) struct Holds {
     has_running_clocks: bool,
     /// The next end of that period.
     planned_due: Option<Time>,
+    /// When the test's connections to its own host are to fall silent.
+    withholding_due: Option<Time>,
     /// Since when a server has been restarting.
     restart: Option<Time>,
     /// When to look again, if the test is waiting for that server.
@@ -42,17 +44,26 @@ impl Holds {
         Self {
             planned_due: planned.as_ref().map(|hold| hold.start),
             planned,
+            withholding_due: plan.test_rules.iter().find_map(|rule| match *rule {
+                TestRule::Withheld(at) => Some(origin + at),
+                _ => None,
+            }),
             has_running_clocks: plan.test_rules.contains(&TestRule::ClocksRun),
             ..Self::default()
         }
     }
 
     pub(super) fn due(&self) -> Option<Time> {
-        self.planned_due.into_iter().chain(self.poll_due).min()
+        [self.planned_due, self.poll_due, self.withholding_due].into_iter().flatten().min()
     }
 
     /// Call it after each turn.
     pub(super) fn act(&mut self, world: &mut World) {
+        if self.withholding_due.take_if(|due| *due <= world.now()).is_some()
+            && let Some(host) = world.find(&TEST.into())
+        {
+            withhold_own_requests(world, host);
+        }
         if let Some(due) = self.planned_due.take_if(|due| *due <= world.now()) {
             self.planned_due = self.planned.as_ref().map(|hold| hold.end).filter(|end| due < *end);
             self.apply(world);

@@ -4,7 +4,6 @@ use std::time::Duration;
 use glomers_node::Random;
 
 use super::*;
-use crate::plan::batch::Target;
 use crate::plan::episodes::{self, Phase, Strike};
 use crate::plan::service::{Context, Point, PointKind, Survey};
 use crate::plan::{ClusterFile, KillStorage};
@@ -12,6 +11,7 @@ use crate::run::nemeses::adversary::{FAULTS, TACTICS};
 use crate::run::nemeses::{ADVERSARY, OPERATOR, STALL};
 use crate::search::sweep::Swarm;
 use crate::search::sweep::probe::PhasePoints;
+use crate::search::trial::PROBE_SEED;
 
 const CLIENT: &str = "[client]\nrun = 'client'";
 const TEST: &str = "[test]\nrun = 'test'";
@@ -174,19 +174,8 @@ fn suite(cases: usize) -> Campaign {
     let mut survey = survey(&plan, 2 * cases as u64);
     survey.cases = (0..cases).map(|case| format!("case {case}")).collect();
     for (index, point) in survey.points.iter_mut().enumerate() {
-        let (Point { src, dest, words, .. }, case) = (point.clone(), survey.cases.get(index / 2));
+        let case = survey.cases.get(index / 2);
         (point.causes_sync, point.context.case) = (index % 2 == 0, case.cloned());
-        point.context.target = Some(Target {
-            src,
-            dest,
-            words,
-            after: None,
-            position: index + 1,
-            skip: 0,
-            case: case.cloned(),
-            is_commit: point.causes_sync,
-            earlier_syncs: 0,
-        });
     }
     survey.points.push(Point {
         kind: PointKind::Sync,
@@ -197,19 +186,18 @@ fn suite(cases: usize) -> Campaign {
     Campaign::new(plan, no_options(), subject).unwrap()
 }
 
-/// The trials of each seed of the plan, with their indices.
-fn planned(campaign: &Campaign) -> impl Iterator<Item = Vec<(usize, &Trial)>> {
-    (0..campaign.seeds_needed()).map(|seed| {
-        let Opening { slot, pack, .. } = campaign.opening_of(seed).expect("it is planned");
-        let (first, all) =
-            (campaign.first_trial(slot.member), &campaign.members[slot.member].trials);
-        pack.trials.iter().map(|&index| (first + index, &all[index])).collect()
-    })
+/// The seeds of the plan.
+fn planned(campaign: &Campaign) -> Vec<Seed> {
+    (0..campaign.seeds_needed()).map(|seed| campaign.seed(seed).unwrap()).collect()
+}
+
+fn index_of(seed: &Seed) -> Option<usize> {
+    Some(seed.service.as_ref()?.trial.as_ref()?.index)
 }
 
 #[test]
 fn the_stated_number_of_seeds_runs_every_trial_once() {
-    let mut indices = Vec::from_iter(planned(&suite(6)).flatten().map(|(index, _)| index));
+    let mut indices = Vec::from_iter(planned(&suite(6)).iter().filter_map(index_of));
     indices.sort_unstable();
     assert_eq!(indices, Vec::from_iter(0..12 * 4 + 2 + 10 + 3 + 6));
 }
@@ -217,38 +205,33 @@ fn the_stated_number_of_seeds_runs_every_trial_once() {
 #[test]
 fn writes_come_first_and_random_faults_last() {
     let campaign = suite(6);
-    let seeds = Vec::from_iter(planned(&campaign));
-    let first = seeds[0].iter().map(|(_, trial)| trial.point.clone().unwrap().words);
+    let trials = Vec::from_iter(planned(&campaign).into_iter().map(|seed| seed.trial.unwrap()));
+    let first = trials[..6].iter().map(|trial| trial.point.clone().unwrap().words);
     assert!(first.eq([0, 2, 4, 6, 8, 10].map(|write| format!("put{write}"))));
-    assert_eq!(campaign.first_pass(), 1);
-    assert!(seeds.iter().flatten().map(|(_, trial)| trial.pass).is_sorted());
+    assert_eq!(campaign.first_pass(), 6);
+    assert!(trials.iter().map(|trial| trial.pass).is_sorted());
     let mut random = campaign.seeds_needed()..campaign.default_seeds().unwrap();
     assert!(!random.is_empty() && random.all(|it| campaign.seed(it).unwrap().trial.is_none()));
 }
 
 #[test]
-fn the_faults_of_a_batch_restart_the_same_hosts() {
-    for batch in planned(&suite(6)) {
-        assert!(batch.iter().all(|(_, trial)| trial.restarted() == batch[0].1.restarted()));
-    }
+fn each_fault_at_a_point_has_the_seed_of_the_probe() {
+    let mut seeds = planned(&suite(6));
+    seeds.retain(|seed| seed.trial.as_ref().is_some_and(|trial| trial.point.is_some()));
+    assert_eq!(BTreeSet::from_iter(seeds.iter().map(|seed| seed.plan.seed)), [PROBE_SEED].into());
 }
 
 #[test]
-fn each_trial_has_a_later_seed_with_its_case_and_one_with_the_suite() {
+fn each_trial_runs_with_its_case_and_then_with_the_suite() {
     let campaign = suite(6);
-    for (index, trial) in planned(&campaign).flatten() {
-        for (scope, case) in
-            [(Scope::Case, trial.cases(campaign.setup.survey().unwrap())), (Scope::Suite, &[])]
-        {
-            let seed = campaign.seed(campaign.seed_of(index, scope)).unwrap();
-            assert_eq!((seed.trial.as_ref(), &seed.cases[..]), (Some(trial), case));
-        }
+    let (start, length) = (campaign.default_seeds().unwrap(), campaign.period.len() as u64);
+    let later = Vec::from_iter((start..start + length).map(|seed| campaign.seed(seed).unwrap()));
+    for seed in planned(&campaign) {
+        let trial = seed.trial.as_ref().unwrap();
+        assert_eq!(seed.cases, trial.cases(campaign.setup.survey().unwrap()));
+        let again = later.iter().find(|other| index_of(other) == index_of(&seed)).unwrap();
+        assert_eq!((again.trial.as_ref(), &again.cases[..]), (Some(trial), &[][..]));
     }
-}
-
-#[test]
-fn a_larger_suite_takes_no_more_seeds() {
-    assert_eq!(suite(400).seeds_needed(), suite(40).seeds_needed());
 }
 
 #[test]
