@@ -5,10 +5,11 @@ pub use crate::plan::cluster_file::accepted::Accepted;
 pub use crate::plan::cluster_file::case_placeholder::CasePlaceholder;
 pub use crate::plan::cluster_file::definition::{CASE, STATE};
 pub use crate::plan::project::{CONFIG_FILE, project_root};
-pub use crate::plan::service::{Survey, TestRule};
+pub use crate::plan::service::Survey;
 pub use crate::plan::suite::{
     CaseReport, CaseStatus, GROUP_SEPARATOR, Message, SuiteEnd, SuiteReport,
 };
+pub use crate::plan::test::TestPlan;
 pub use crate::regressions::kept_fault::KeptFault;
 pub use crate::run::account::{Account, CommandTally};
 pub use crate::run::cluster::snapshots::StateLine;

@@ -25,9 +25,10 @@ pub(crate) mod service;
 pub mod settings;
 pub mod span;
 pub(crate) mod suite;
+pub(crate) mod test;
 mod workload_file;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use glomers_check::AvailabilityGoal;
@@ -48,8 +49,9 @@ pub(crate) use self::hosts::{Kind, OperatorCommand, PlannedHost};
 pub use self::operations::PlannedOperation;
 pub(crate) use self::revision::Behavior;
 pub use self::schedule::{PlannedDelay, Schedule};
-use self::service::{Survey, TestRule};
+use self::service::Survey;
 use self::settings::Settings;
+use self::test::TestPlan;
 pub use self::workload_file::WorkloadFile;
 
 /// For one seed in this many, in-process nodes parse each other's messages from JSON, as programs
@@ -114,7 +116,7 @@ pub struct Plan {
     /// How a sweep judges the test of a cluster file.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "is_default")]
-    pub test_rules: BTreeSet<TestRule>,
+    pub test_rules: TestPlan,
     /// What a sweep of this plan derives its faults from.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "is_default")]
@@ -279,7 +281,7 @@ impl Plan {
             nemesis_script: None,
             stalls_threads: false,
             has_stalest_reads: false,
-            test_rules: BTreeSet::new(),
+            test_rules: TestPlan::default(),
             survey: None,
             durable_roles: BTreeMap::new(),
             episodes: Episodes::default(),
@@ -365,17 +367,14 @@ impl Plan {
 
     /// Whether any fault is to be injected.
     pub fn has_faults(&self) -> bool {
-        !self.nemesis.is_empty() || self.nemesis_script.is_some() || self.is_batch()
+        !self.nemesis.is_empty()
+            || self.nemesis_script.is_some()
+            || self.test_rules.earlier.is_batch
     }
 
     /// Whether a host has the key `state`.
     pub(crate) fn reads_state(&self) -> bool {
         self.hosts().iter().any(|host| host.has_state)
-    }
-
-    /// See [`TestRule::Batch`].
-    pub(crate) fn is_batch(&self) -> bool {
-        self.test_rules.contains(&TestRule::Batch {})
     }
 }
 

@@ -26,7 +26,6 @@ use self::seed::{DATA, EFFECT, Outcome, Seed, without_accepted};
 use crate::executor::{ExecuteError, Executor, Finished, Job};
 use crate::plan::Plan;
 use crate::plan::cases::CaseResult;
-use crate::plan::service::TestRule;
 use crate::run::CheckedPlan;
 use crate::run::replay::{Replay, ReplayError};
 use crate::search::judge::{Policy, Run, judge};
@@ -100,7 +99,7 @@ impl Regression {
     pub fn run(&self, executor: &Executor<'_>) -> Result<RegressionResult, ExecuteError> {
         let fault = KeptFault::of(&self.replay);
         let plan = fault.as_ref().map_or(self.replay.plan(), KeptFault::plan);
-        if !(plan.has_cases() && plan.test_rules.contains(&TestRule::Lenient)) {
+        if !(plan.has_cases() && plan.test_rules.is_lenient) {
             return self.replay_and_search(executor);
         }
         let profile = match TestProfile::learn(plan, executor) {

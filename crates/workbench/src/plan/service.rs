@@ -1,11 +1,9 @@
-//! What a sweep has learned about a service and its test, and how a seed judges that test.
+//! What a sweep has learned about a service and its test.
 
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
 use serde::{Deserialize, Serialize};
-
-use super::cases::CaseResult;
 
 /// What the seeds of a sweep are planned from.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -112,96 +110,6 @@ pub(crate) enum PointKind {
     Datagram,
     /// A sync of the receiver, after the request.
     Sync,
-}
-
-/// A rule that a sweep adds to those of a cluster file's `[test]`.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum TestRule {
-    /// An execution may fail at a request that a fault breaks, but one must pass after recovery.
-    Lenient,
-    /// The test is known not to retry a lost request, or its retries are lost too.
-    Fragile,
-    /// The test is known to print TAP without a plan.
-    Unplanned,
-    /// The fault may outlast the test's retries and deadlines.
-    Outage,
-    /// In revision 5: the test is known to fail while this outage lasts.
-    GivesUp,
-    /// In revision 5: a failed execution is known to leave nothing harmful behind.
-    Independent,
-    /// The run only observes, and ends without recovery and check.
-    Probe,
-    /// The operations end as soon as the listed ones and the script are done.
-    EndsEarly,
-    /// No server has met the fault, so no execution has to show their recovery.
-    NoRecovery,
-    /// Each execution runs only this case.
-    Only(String),
-    /// The whole suite runs, but the fault is aimed at this case.
-    AimsAt(String),
-    /// The sweep, and not the user, lets executions overlap. One takes this long without faults.
-    MayOverlap(Duration),
-    /// This is the hash of an error that a case gets without faults, or of an entry that a case
-    /// logs although it passes.
-    Expects(u32),
-    /// In revisions 6 and 7: the hash of a message with which a case reports a failed request.
-    Honest(u32),
-    /// The ruling on a failure, in a plan that an earlier version has stored. A replay follows it,
-    /// in order to have the recorded history. A regression test does not.
-    Ruled(CaseResult),
-    /// From the first time on, the test and its clocks stand still for the second time.
-    Held(Duration, Duration),
-    /// Its clocks keep running meanwhile.
-    ClocksRun,
-    /// The test's write with this index is lost.
-    LosesWrite(u64),
-    /// So are all its later writes, until the execution ends.
-    StaysCutOff,
-    /// From this time on, the test gets no answer, until the execution ends.
-    CutOff(Duration),
-    /// An execution has this timeout instead of the file's.
-    Timeout(Duration),
-    /// From this time on, nothing is delivered on the test's connections to its own host.
-    Withheld(Duration),
-    /// At this time, the key `state` reads the data of each store. The last reading ends the run.
-    ReadsState(Duration),
-    /// This number changes the seeds of the programs, but not those of the network and the faults.
-    Reseeded(u32),
-    /// In revision 7: the run has aimed several planned faults itself. Only its replay can be
-    /// executed, whose script has the times of those faults.
-    Batch {},
-    /// Each case of an execution may have a fault. So the test stands still while a server
-    /// restarts, and the traffic is divided at the likely boundaries of the cases.
-    FaultPerCase,
-}
-
-impl TestRule {
-    /// The case that the run is about.
-    pub(crate) fn case(&self) -> Option<&String> {
-        if let Self::Only(case) | Self::AimsAt(case) = self { Some(case) } else { None }
-    }
-
-    /// Whether it describes one version of the test, so that it is outdated after an edit.
-    pub(crate) fn is_learned(&self) -> bool {
-        matches!(
-            self,
-            Self::Fragile | Self::Unplanned | Self::Expects(_) | Self::Honest(_) | Self::Ruled(_)
-        )
-    }
-
-    /// Its key in the completions of a history, if they have it.
-    pub(crate) fn key(&self) -> Option<&'static str> {
-        Some(match self {
-            Self::Lenient => "lenient?",
-            Self::Fragile => "fragile?",
-            Self::Outage => "outage?",
-            Self::GivesUp => "gives-up?",
-            Self::Independent => "independent?",
-            Self::Probe => "probe?",
-            _ => return None,
-        })
-    }
 }
 
 /// FNV-1a. Plans store these hashes, so the function must never change.

@@ -11,8 +11,9 @@ use glomers_protocol::NodeId;
 
 use crate::executor::{ExecuteError, Executor};
 use crate::plan::cluster_file::TEST;
-use crate::plan::service::{PointKind, TestRule};
+use crate::plan::service::PointKind;
 use crate::plan::suite::aliases;
+use crate::plan::test::{CaseScope, Ending};
 use crate::plan::{Plan, PlannedHost};
 use crate::run::CheckedPlan;
 use crate::run::account::Account;
@@ -80,16 +81,16 @@ impl KeptFault {
     ) -> Result<Targets, ExecuteError> {
         let mut plan = profile.applied_to(self.plan.clone());
         if self.trigger.with_retries && self.trigger.node.as_str() == TEST {
-            plan.test_rules.insert(TestRule::Fragile);
+            plan.test_rules.habits.is_fragile = true;
         }
         let names = || profile.cases.iter().flat_map(|case| aliases(case));
         let missing_case = self.case().filter(|case| !names().any(|name| name == *case)).cloned();
         if missing_case.is_some() {
-            plan.test_rules.retain(|rule| rule.case().is_none());
+            plan.test_rules.scope = CaseScope::Suite;
         }
         let run = Run::execute(self.observing(&plan, profile.duration)?, executor)?.conclusion;
         if self.timed.is_empty() {
-            plan.test_rules.extend(expectations(&run.facts.account));
+            plan.test_rules.habits.add(&expectations(&run.facts.account));
         }
         let account = &run.facts.account;
         let events = self.events(&plan, account);
@@ -99,7 +100,7 @@ impl KeptFault {
     }
 
     fn case(&self) -> Option<&String> {
-        self.plan.test_rules.iter().find_map(TestRule::case)
+        self.plan.test_rules.scope.case()
     }
 
     /// The run without the fault. It also shows the work that follows an execution.
@@ -110,17 +111,17 @@ impl KeptFault {
             ..plan.clone()
         };
         plan.operations.iter_mut().for_each(|all| all.retain(|operation| operation.at.is_zero()));
-        plan.test_rules.remove(&TestRule::EndsEarly);
-        plan.test_rules.insert(TestRule::Probe);
+        plan.test_rules.ends_early = false;
+        plan.test_rules.ending = Ending::Nothing;
         Ok(CheckedPlan::new(plan)?)
     }
 
     /// The indices of the case's entries that are of the trigger's kind, and between its roles.
     fn events(&self, plan: &Plan, account: &Account) -> Vec<usize> {
-        let in_suite = plan.test_rules.iter().find_map(|rule| match rule {
-            TestRule::AimsAt(name) => Some(name),
+        let in_suite = match &plan.test_rules.scope {
+            CaseScope::AimsAt(name) => Some(name),
             _ => None,
-        });
+        };
         let is_of_case = |entry: &Entry| {
             let mut own = account.test.cases.iter().filter(|case| Some(&case.name) == in_suite);
             in_suite.is_none() || own.any(|case| case.period.contains(&entry.at))
@@ -189,7 +190,7 @@ impl KeptFault {
             time_limit: plan.time_limit + event.at,
             ..plan.clone()
         };
-        plan.test_rules.insert(TestRule::EndsEarly);
+        plan.test_rules.ends_early = true;
         Some(plan)
     }
 }

@@ -46,7 +46,6 @@ use super::nemeses::adversary::pin_tactic;
 use super::nemeses::{ADVERSARY, script, stalling};
 use super::{CheckedPlan, PlanError, registry};
 use crate::plan::episodes::Episodes;
-use crate::plan::service::TestRule;
 use crate::plan::{ClusterFile, FaultScript, Load, Plan, PlannedDelay, PlannedOperation};
 
 /// The latest format. The line `format 1` may be left out.
@@ -105,10 +104,9 @@ pub enum ReplayError {
 impl Replay {
     /// Makes a replay of a plan, without random operations and random faults.
     pub(crate) fn new(mut plan: Plan) -> Result<Self, PlanError> {
-        plan.test_rules.remove(&TestRule::Batch {});
+        plan.test_rules.earlier.is_batch = false;
         // The failures of a test are judged again, with the time that its sweep has allowed.
-        let waits_for_recovery =
-            plan.load.waits_for_recovery && plan.test_rules.contains(&TestRule::Lenient);
+        let waits_for_recovery = plan.load.waits_for_recovery && plan.test_rules.is_lenient;
         // With its trigger, a replay can become the regression test of a planned fault.
         let is_planned =
             plan.load.is_planned && script::of_plan(&plan)?.iter().any(triggers::is_aimed);
@@ -139,11 +137,14 @@ impl Replay {
             |operation: &PlannedOperation| operation.extra.iter().any(|(name, _)| name == "final?");
         let mut operations = PlannedOperation::of_history(history, plan.concurrency);
         // A batch has no time limit, but ends when its faults have.
-        let time_limit = match (plan.is_batch(), operations.iter().find(|it| is_final(it))) {
-            (false, _) => plan.time_limit,
-            (_, Some(first)) => first.at.saturating_sub(plan.recovery),
-            (_, None) => Duration::from_nanos(history.last().map_or(0, |last| last.time_ns) + 1),
-        };
+        let time_limit =
+            match (plan.test_rules.earlier.is_batch, operations.iter().find(|it| is_final(it))) {
+                (false, _) => plan.time_limit,
+                (_, Some(first)) => first.at.saturating_sub(plan.recovery),
+                (_, None) => {
+                    Duration::from_nanos(history.last().map_or(0, |last| last.time_ns) + 1)
+                }
+            };
         // Drop the final operations, which the workload adds itself. Only they are invoked after
         // the time limit.
         operations.retain(|operation| operation.at < time_limit && !is_final(operation));
@@ -195,7 +196,7 @@ impl Replay {
 
     /// The random test that found the run, if that is known. A batch can't be executed again.
     pub(crate) fn origin(&self) -> Option<Plan> {
-        let origin = *self.origin.clone().filter(|origin| !origin.is_batch())?;
+        let origin = *self.origin.clone().filter(|origin| !origin.test_rules.earlier.is_batch)?;
         Some(Plan {
             nodes: self.plan.cluster.as_ref().and_then(ClusterFile::nodes).unwrap_or(origin.nodes),
             cluster: self.plan.cluster.clone(),

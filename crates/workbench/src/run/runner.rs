@@ -31,7 +31,6 @@ use super::lateness::Lateness;
 use super::nemeses::{self, Nemesis};
 use super::requests::{Decoder, RequestLog};
 use super::test_host::TestHost;
-use crate::plan::service::TestRule;
 use crate::plan::{Behavior, Plan};
 use crate::workloads::Workload;
 use crate::workloads::clients::{DEFAULT_TIMEOUT, is_timeout};
@@ -264,7 +263,7 @@ impl<'a> Runner<'a> {
                     Next::Done => return Ok(()),
                 }
             };
-            if self.plan.test_rules.contains(&TestRule::EndsEarly)
+            if self.plan.test_rules.ends_early
                 && wake == Some(Time::ZERO + self.plan.time_limit)
                 && self.clients.busy_count() == 0
                 && self.nemesis.is_finished()

@@ -19,7 +19,7 @@ mod spans;
 mod traffic;
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
 use glomers_check::{Operation, Process};
@@ -37,8 +37,8 @@ use self::traffic::ExecutionTraffic;
 pub(crate) use self::traffic::TEARDOWN;
 use super::cluster::Cluster;
 use crate::plan::cluster_file::definition::TestOptions;
-use crate::plan::service::TestRule;
 use crate::plan::suite::{SuiteEnd, SuiteReport};
+use crate::plan::test::TestPlan;
 use crate::plan::{Kind, Plan};
 use crate::workloads::test_program::CLOSED_PORT;
 use crate::workloads::test_program::completion::failures_entry;
@@ -51,7 +51,7 @@ pub(super) struct TestHost {
     /// The cases in the launcher's replies, each with the time at which it was sent, until their
     /// executions complete.
     reports: Rc<RefCell<VecDeque<(SuiteReport, Time)>>>,
-    rules: BTreeSet<TestRule>,
+    rules: TestPlan,
     /// `None` if the plan judges each execution as a whole.
     options: Option<TestOptions>,
     origin: Time,
@@ -124,7 +124,7 @@ impl TestHost {
 
     /// In the replay of a batch, holds the test while a server restarts. Call it before each turn.
     pub(super) fn await_restart(&mut self, cluster: &Cluster, world: &mut World) {
-        if self.rules.contains(&TestRule::FaultPerCase) {
+        if self.rules.earlier.has_fault_per_case {
             self.holds.await_restart(cluster.is_restarting(world), world);
         }
     }

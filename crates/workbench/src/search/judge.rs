@@ -35,7 +35,6 @@ pub(crate) use self::policy::{LONG_RECOVERY, Policy, without_faults};
 use self::runs::Runs;
 use crate::executor::{ExecuteError, Executor, Job};
 use crate::plan::cases::{CaseResult, CaseVerdict, DataCheck, Flaw, Reason, Ruling};
-use crate::plan::service::TestRule;
 use crate::plan::{ClusterFile, Plan};
 use crate::run::CheckedPlan;
 use crate::run::test_host::{CaseFailure, CaseRun};
@@ -219,7 +218,7 @@ impl<T> Run<T> {
         let facts = &self.conclusion.facts;
         // The constant keeps the experiments out of the playground's download.
         HAS_SUPERVISOR
-            && self.plan.test_rules.contains(&TestRule::Lenient)
+            && self.plan.test_rules.is_lenient
             && facts.rulings.is_empty()
             && (facts.account.test.failures().any(CaseFailure::is_open)
                 || rulings::has_visible_effect(&self.plan, &facts.account))

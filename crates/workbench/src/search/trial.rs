@@ -7,8 +7,9 @@ use glomers_protocol::NodeId;
 
 use crate::plan::cases::CaseVerdict;
 use crate::plan::cluster_file::TEST;
-use crate::plan::service::{Point, PointKind, Survey, TestRule};
+use crate::plan::service::{Point, PointKind, Survey};
 use crate::plan::span::Span;
+use crate::plan::test::CaseScope;
 use crate::plan::{FaultScript, Load, OperatorCommand, Plan, PlannedHost, PlannedOperation};
 use crate::run::account::{Account, Omission};
 use crate::run::nemeses::OPERATOR;
@@ -195,14 +196,16 @@ impl Trial {
                 (1..=count as u32).map(|index| PlannedOperation { at: at(index), ..execution(0) });
             plan.operations.get_or_insert_default().extend(further);
         }
-        if let Some(Point { context, .. }) = &self.point {
-            let rule = if context.alone.is_some() { TestRule::Only } else { TestRule::AimsAt };
-            plan.test_rules.extend(context.case.clone().map(rule));
+        if let Some(Point { context, .. }) = &self.point
+            && let Some(case) = context.case.clone()
+        {
+            let scope = if context.alone.is_some() { CaseScope::Only } else { CaseScope::AimsAt };
+            plan.test_rules.scope = scope(case);
         }
-        plan.test_rules.insert(TestRule::EndsEarly);
-        plan.test_rules.extend(self.outage().map(|_| TestRule::Outage));
+        plan.test_rules.ends_early = true;
+        plan.test_rules.has_outage = self.outage().is_some();
         if self.loses_retries && self.point.as_ref().is_some_and(|it| it.src.as_str() == TEST) {
-            plan.test_rules.insert(TestRule::Fragile);
+            plan.test_rules.habits.is_fragile = true;
         }
         plan
     }

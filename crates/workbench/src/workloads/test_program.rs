@@ -6,7 +6,6 @@ pub(crate) mod completion;
 mod released;
 
 use std::cell::Cell;
-use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -23,7 +22,7 @@ use super::prelude::*;
 use crate::plan::cases::{CaseRequest, CaseVerdict};
 use crate::plan::cluster_file::TEST;
 use crate::plan::cluster_file::definition::{self, TestOptions};
-use crate::plan::service::TestRule;
+use crate::plan::test::{self, Hold, TestPlan};
 use crate::plan::{Behavior, PlannedOperation};
 
 pub(super) static DEFINITION: Definition = Definition {
@@ -96,25 +95,26 @@ pub fn baseline(plan: &Plan) -> Option<Plan> {
 
 fn build(plan: &Plan) -> Workload {
     let options = plan.test_options();
-    let has = |rule| plan.test_rules.contains(&rule);
+    let rules = &plan.test_rules;
     // Without a check, one more execution shows that the servers have recovered.
-    let is_run_due = Rc::new(Cell::new(!options.has_check || has(TestRule::Outage)));
+    let is_run_due = Rc::new(Cell::new(!options.has_check || rules.has_outage));
     let runs = Runs {
         remaining: if options.runs_once { plan.concurrency } else { usize::MAX },
-        has_failed: if has(TestRule::Lenient) { Rc::clone(&is_run_due) } else { Rc::default() },
+        has_failed: if rules.is_lenient { Rc::clone(&is_run_due) } else { Rc::default() },
     };
     let ending = Ending {
-        is_run_due: if options.runs_once || has(TestRule::NoRecovery) {
+        is_run_due: if options.runs_once || rules.ending == test::Ending::Check {
             Rc::default()
         } else {
             is_run_due
         },
-        retries: if has(TestRule::Lenient) { FINAL_TRIES - 1 } else { 0 },
+        retries: if rules.is_lenient { FINAL_TRIES - 1 } else { 0 },
         is_check_due: options.has_check,
         recovery: plan.recovery,
         due: Some(Time::ZERO),
     };
-    let is_unchecked = has(TestRule::Probe) || has(TestRule::NoRecovery) && !options.has_check;
+    let is_unchecked = rules.ending == test::Ending::Nothing
+        || rules.ending == test::Ending::Check && !options.has_check;
     let launcher = Launcher { options, rules: plan.test_rules.clone(), revision: plan.revision };
     let workload = Workload::new(runs, launcher);
     if is_unchecked { workload } else { workload.ending_with(ending) }
@@ -187,7 +187,7 @@ impl Generator for Ending {
 /// Completions carry the rules by which they are judged, since a checker sees only the history.
 struct Launcher {
     options: TestOptions,
-    rules: BTreeSet<TestRule>,
+    rules: TestPlan,
     revision: u32,
 }
 
@@ -202,19 +202,22 @@ impl Client for Launcher {
         let allowance = (options.allows_failure
             && (is_run || Behavior::CHECK_ALLOWED_TO_FAIL.is_in(revision)))
         .then_some(ALLOWED_TO_FAIL);
-        let keys = self.rules.iter().filter_map(TestRule::key).chain(allowance);
+        let keys = completion::keys(&self.rules).chain(allowance);
         operation.extra.extend(keys.map(|key| (key.into(), true.into())));
-        let mut request =
-            CaseRequest { results: options.results.clone(), ..CaseRequest::default() };
-        let mut timeout = options.timeout + REPLY_MARGIN;
-        for rule in &self.rules {
-            match rule {
-                TestRule::Only(case) => request.only = Some(case.clone()),
-                TestRule::Timeout(limit) => request.timeout_ms = Some(limit.as_millis() as u64),
-                TestRule::FaultPerCase => timeout = timeout.saturating_add(MAX_HOLDS),
-                TestRule::Held(_, lasts) => timeout = timeout.saturating_add(*lasts),
-                _ => {}
-            }
+
+        let TestPlan { scope, intervention, earlier, .. } = &self.rules;
+        let request = CaseRequest {
+            only: scope.executed().case().cloned(),
+            results: options.results.clone(),
+            timeout_ms: intervention.timeout.map(|limit| limit.as_millis() as u64),
+        };
+        let mut timeout =
+            options.timeout.max(intervention.timeout.unwrap_or_default()) + REPLY_MARGIN;
+        if let Some(hold) = intervention.hold.as_ref().and_then(Hold::period) {
+            timeout = timeout.saturating_add(hold.end.saturating_sub(hold.start));
+        }
+        if earlier.has_fault_per_case {
+            timeout = timeout.saturating_add(MAX_HOLDS);
         }
         Box::pin(async move {
             let (rpc, body) = match is_run {

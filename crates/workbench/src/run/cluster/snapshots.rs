@@ -3,7 +3,7 @@
 //! A host's launcher runs the command, and logs its output as [`StateLine`]s. No such run is stored.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::rc::Rc;
 use std::time::Duration;
@@ -15,7 +15,6 @@ use glomers_world::World;
 use super::Cluster;
 use crate::plan::Plan;
 use crate::plan::cluster_file::definition::STATE;
-use crate::plan::service::TestRule;
 use crate::run::account::{Snapshot, StateError};
 
 /// What the launcher logs when `state` has ended. It displays as that line.
@@ -58,13 +57,9 @@ struct Reading {
 
 impl SnapshotReader {
     pub(in crate::run) fn start(plan: &Plan, world: &mut World) -> Self {
-        let times = BTreeSet::from_iter(plan.test_rules.iter().filter_map(|rule| match rule {
-            TestRule::ReadsState(at) => Some(*at),
-            _ => None,
-        }));
+        let times = plan.test_rules.intervention.readings.iter().copied();
         let stores = Vec::from_iter(plan.hosts().into_iter().filter(|host| host.has_state));
-        let planned =
-            times.into_iter().flat_map(|at| stores.iter().map(move |it| (at, it.name.clone())));
+        let planned = times.flat_map(|at| stores.iter().map(move |it| (at, it.name.clone())));
         let reader = Self { origin: world.now(), planned: planned.collect(), ..Self::default() };
         let open = Rc::clone(&reader.open);
         world.watch_logs(move |line| {

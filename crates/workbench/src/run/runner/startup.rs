@@ -8,7 +8,6 @@ use glomers_world::internal::neighbors::Neighbors;
 use glomers_world::internal::surroundings;
 
 use super::{Runner, Stop};
-use crate::plan::service::TestRule;
 use crate::plan::{Behavior, Kind};
 use crate::run::cluster::{INIT_TIMEOUT, SnapshotReader};
 use crate::run::ending::Ending;
@@ -33,11 +32,7 @@ impl Runner<'_> {
         surroundings.features.exposes_loopback = self.plan.has(Behavior::EXPOSED_LOOPBACK);
         surroundings.checkout = self.plan.cluster.as_ref().and_then(|it| self.plan.checkout(it));
         surroundings.neighbors = Some(Neighbors::default());
-        for rule in &self.plan.test_rules {
-            if let TestRule::Reseeded(number) = rule {
-                surroundings.seed_offset = u64::from(*number);
-            }
-        }
+        surroundings.seed_offset = self.plan.test_rules.intervention.reseeding.into();
         self.world.set_stalling(stalling(&self.plan));
         if let Some(date) = self.plan.date {
             self.world.set_date(date.unix_time());

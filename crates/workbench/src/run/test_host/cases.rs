@@ -12,7 +12,7 @@ use super::record::{CaseFailure, CaseRun, Execution};
 use super::spans::{likely_boundaries_us, shared_spans};
 use super::traffic::{ExecutionTraffic, PERSISTENT, TEARDOWN};
 use crate::plan::cases::{CaseResult, FailureId, Reason};
-use crate::plan::service::{TestRule, stable_hash};
+use crate::plan::service::stable_hash;
 use crate::plan::suite::{CaseReport, CaseStatus, Message, SuiteEnd, SuiteReport};
 use crate::run::requests::MIN_WAIT;
 use crate::similarity::pattern;
@@ -42,7 +42,7 @@ impl EndedExecution<'_> {
     pub(super) fn cases(&self) -> Vec<CaseRun> {
         let reports = &self.report.cases;
         let boundaries = likely_boundaries_us(reports).map(|all| self.likely_times(&all));
-        let is_divided = self.traffic.rules.contains(&TestRule::FaultPerCase);
+        let is_divided = self.traffic.rules.earlier.has_fault_per_case;
         let named = reports.iter().zip(shared_spans(reports)).enumerate();
         let named = named.map(|(index, (report, is_shared))| {
             let Range { start, end } = report.span_us;
@@ -128,10 +128,8 @@ impl EndedExecution<'_> {
 
     /// Whether the plan that a sweep has seen the test print is missing.
     fn has_lost_plan(&self) -> bool {
-        let has = |rule| self.traffic.rules.contains(&rule);
-        self.report.end == SuiteEnd::Unplanned
-            && has(TestRule::Lenient)
-            && !has(TestRule::Unplanned)
+        let rules = self.traffic.rules;
+        self.report.end == SuiteEnd::Unplanned && rules.is_lenient && !rules.habits.is_unplanned
     }
 
     fn case(&self, report: &CaseReport, period: Range<Time>, is_shared: bool) -> CaseRun {
@@ -182,7 +180,7 @@ impl EndedExecution<'_> {
     /// mere log entries. Only a sweep can tell those from errors, so a single run takes the last.
     fn failure_messages<'a>(&self, report: &'a CaseReport, end: Time) -> Vec<&'a Message> {
         let rules = self.traffic.rules;
-        let is_in_sweep = rules.contains(&TestRule::Lenient);
+        let is_in_sweep = rules.is_lenient;
         // A rerun is meant for a flaky case, but it would also hide the one fault of a seed.
         let is_tolerated = !(is_in_sweep && self.is_disturbed(end));
         if report.status == CaseStatus::Passed
@@ -193,7 +191,7 @@ impl EndedExecution<'_> {
         let is_log_entry = |message: &Message| {
             log_hash(message).is_some_and(|hash| {
                 !is_in_sweep
-                    || rules.contains(&TestRule::Expects(hash))
+                    || rules.habits.expected.contains(&hash)
                     || message.at_us.is_some_and(|us| !self.is_disturbed(self.time(us)))
             })
         };
@@ -211,7 +209,7 @@ impl EndedExecution<'_> {
     fn is_long_after_faults(&self, report: &CaseReport) -> bool {
         let wait = if CaseResult::is_name(&report.name) { PERSISTENT } else { SLOWED_TEST };
         self.traffic.calm_since.is_some_and(|at| at + wait <= self.now)
-            && !self.traffic.rules.contains(&TestRule::Outage)
+            && !self.traffic.rules.has_outage
     }
 
     /// Converts a series of estimates. Most cases end at a reply or an error, so each moves to the

@@ -10,7 +10,7 @@ use glomers_world::internal::{thaw, withhold_own_requests};
 use super::contact::CLOCK_ERROR;
 use crate::plan::Plan;
 use crate::plan::cluster_file::TEST;
-use crate::plan::service::TestRule;
+use crate::plan::test::Hold;
 
 /// The test goes on only at these intervals, which a replay has too.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -37,18 +37,16 @@ pub(super) struct Holds {
 
 impl Holds {
     pub(super) fn new(plan: &Plan, origin: Time) -> Self {
-        let planned = plan.test_rules.iter().rev().find_map(|rule| match *rule {
-            TestRule::Held(at, lasts) => Some(origin + at..origin + at + lasts),
-            _ => None,
-        });
+        let hold = plan.test_rules.intervention.hold.as_ref();
+        let planned = hold.and_then(Hold::period).map(|it| origin + it.start..origin + it.end);
         Self {
             planned_due: planned.as_ref().map(|hold| hold.start),
             planned,
-            withholding_due: plan.test_rules.iter().find_map(|rule| match *rule {
-                TestRule::Withheld(at) => Some(origin + at),
+            withholding_due: match hold {
+                Some(Hold::Unanswered(at)) => Some(origin + *at),
                 _ => None,
-            }),
-            has_running_clocks: plan.test_rules.contains(&TestRule::ClocksRun),
+            },
+            has_running_clocks: matches!(hold, Some(Hold::Delayed(_))),
             ..Self::default()
         }
     }

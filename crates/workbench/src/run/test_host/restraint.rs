@@ -11,7 +11,7 @@ use glomers_world::{Partition, RuleId, World};
 use super::contact::{Contact, DATAGRAMS};
 use crate::plan::Plan;
 use crate::plan::cluster_file::TEST;
-use crate::plan::service::TestRule;
+use crate::plan::test::Loss;
 
 #[derive(Default)]
 pub(super) struct Restraint {
@@ -30,15 +30,11 @@ impl Restraint {
     pub(super) fn new(plan: &Plan, origin: Time) -> Self {
         let links = plan.nodes.iter().map(|node| (TEST.into(), node.clone())).collect();
         let mut restraint = Self { links, ..Self::default() };
-        for rule in &plan.test_rules {
-            match *rule {
-                TestRule::LosesWrite(index) => {
-                    restraint.lost = index as usize..(index as usize).saturating_add(1);
-                }
-                TestRule::StaysCutOff => restraint.lost.end = usize::MAX,
-                TestRule::CutOff(at) => restraint.cut_due = Some(origin + at),
-                _ => {}
-            }
+        match plan.test_rules.intervention.loss {
+            Some(Loss::Write(index)) => restraint.lost = index..index + 1,
+            Some(Loss::WritesFrom(index)) => restraint.lost = index..usize::MAX,
+            Some(Loss::After(at)) => restraint.cut_due = Some(origin + at),
+            None => {}
         }
         restraint
     }

@@ -1,12 +1,11 @@
 //! What a run alone shows about a failure. Any other failure stays open, for the judge.
 
-use std::collections::BTreeSet;
-
 use super::record::CaseFailure;
 use crate::plan::cases::{CaseResult, CaseVerdict, Reason};
 use crate::plan::cluster_file::accepted::Tracing;
 use crate::plan::cluster_file::definition::TestOptions;
-use crate::plan::service::{TestRule, stable_hash};
+use crate::plan::service::stable_hash;
+use crate::plan::test::{Earlier, TestPlan};
 use crate::similarity::signature;
 use crate::workloads::test_program::completion::Requests;
 
@@ -14,14 +13,14 @@ impl CaseFailure {
     /// `follows_failure` is about the earlier executions.
     pub(super) fn screen(
         &self,
-        rules: &BTreeSet<TestRule>,
+        rules: &TestPlan,
         options: &TestOptions,
         follows_failure: bool,
     ) -> Reason {
-        let (result, is_in_sweep) = (&self.result, rules.contains(&TestRule::Lenient));
+        let (result, is_in_sweep) = (&self.result, rules.is_lenient);
         let has_failed_request = self.traffic.requests != Requests::Answered;
         let is_explained = match is_in_sweep {
-            true => self.ends_at_failed_request() || self.is_known_as_honest(rules),
+            true => self.ends_at_failed_request() || self.is_known_as_honest(&rules.earlier),
             false => has_failed_request,
         };
         let is_unrecovered = match result.case.as_str() {
@@ -37,7 +36,7 @@ impl CaseFailure {
         } else if self.is_retried && has_failed_request || is_explained && !result.is_final {
             Reason::FailedRequest
         } else {
-            self.recorded_reason(rules).unwrap_or(Reason::Open)
+            self.recorded_reason(&rules.earlier).unwrap_or(Reason::Open)
         };
         let worst = match reason {
             Reason::Open if is_in_sweep => CaseVerdict::Wrong,
@@ -70,17 +69,12 @@ impl CaseFailure {
             && !self.text.is_empty()
     }
 
-    /// See [`TestRule::Honest`].
-    fn is_known_as_honest(&self, rules: &BTreeSet<TestRule>) -> bool {
-        let rule = TestRule::Honest(stable_hash(&signature(&self.result.message)));
-        self.may_be_honest() && rules.contains(&rule)
+    fn is_known_as_honest(&self, earlier: &Earlier) -> bool {
+        let hash = stable_hash(&signature(&self.result.message));
+        self.may_be_honest() && earlier.honest_messages.contains(&hash)
     }
 
-    /// See [`TestRule::Ruled`].
-    fn recorded_reason(&self, rules: &BTreeSet<TestRule>) -> Option<Reason> {
-        rules.iter().find_map(|rule| match rule {
-            TestRule::Ruled(recorded) if recorded.is_like(&self.result) => Some(recorded.reason),
-            _ => None,
-        })
+    fn recorded_reason(&self, earlier: &Earlier) -> Option<Reason> {
+        Some(earlier.rulings.iter().find(|recorded| recorded.is_like(&self.result))?.reason)
     }
 }

@@ -8,7 +8,8 @@ use glomers_node::Time;
 
 use super::contact::{Contact, FailedRequest};
 use crate::plan::cases::CaseResult;
-use crate::plan::service::{TestRule, stable_hash};
+use crate::plan::service::stable_hash;
+use crate::plan::test::TestPlan;
 use crate::run::requests::MIN_WAIT;
 use crate::workloads::test_program::completion::Requests;
 
@@ -52,7 +53,7 @@ pub(crate) struct Streak {
 /// The traffic of an execution that has just ended.
 pub(super) struct ExecutionTraffic<'a> {
     pub(super) contact: &'a Contact,
-    pub(super) rules: &'a BTreeSet<TestRule>,
+    pub(super) rules: &'a TestPlan,
     /// When the first operation could start.
     pub(super) origin: Time,
     pub(super) start: Time,
@@ -92,7 +93,7 @@ impl ExecutionTraffic<'_> {
             failed.iter().flat_map(|it| [hash(name, it), hash(CaseResult::WHOLE, it)]).collect();
         failed.retain(|request| {
             self.disturbed_at.is_none_or(|at| at <= request.at)
-                && !self.rules.contains(&TestRule::Expects(hash(name, request)))
+                && !self.rules.habits.expected.contains(&hash(name, request))
         });
         failed.sort_by_key(|request| request.at);
         let failed_at = failed.last().map(|request| request.at);

@@ -9,7 +9,7 @@ use glomers_world::Limits;
 use super::runs::{Execute, Runs};
 use crate::executor::ExecuteError;
 use crate::plan::cluster_file::definition::STATE_TIMEOUT;
-use crate::plan::service::TestRule;
+use crate::plan::test::{CaseScope, Habits, Intervention, TestPlan};
 use crate::plan::{KillStorage, Plan};
 use crate::run::account::Account;
 use crate::run::nemeses::script::{self, Statement};
@@ -75,8 +75,8 @@ impl Baselines {
         name: &str,
         execute: Execute<'_>,
     ) -> Result<Arc<Account>, ExecuteError> {
-        let mut plan = self.plain(Some(TestRule::Only(name.to_owned())));
-        plan.test_rules.remove(&TestRule::EndsEarly);
+        let mut plan = self.plain(CaseScope::Only(name.to_owned()));
+        plan.test_rules.ends_early = false;
         plan.time_limit = self.plan.time_limit + self.plan.recovery;
         self.run(plan, &mut Runs::new(execute))
     }
@@ -87,17 +87,13 @@ impl Baselines {
         plan: &Plan,
         runs: &mut Runs<'_>,
     ) -> Result<Arc<Account>, ExecuteError> {
-        use TestRule::{LosesWrite, Only, StaysCutOff, Timeout};
-        let rules = plan.test_rules.iter().filter_map(|rule| match rule {
-            Timeout(limit) => {
-                Some(Timeout(Duration::from_secs(limit.as_secs().next_power_of_two())))
-            }
-            Only(_) | LosesWrite(_) | StaysCutOff => Some(rule.clone()),
-            _ => rule.is_learned().then(|| rule.clone()),
-        });
-        let Plan { operations, time_limit, .. } = plan.clone();
-        let mut shared = Plan { operations, time_limit, ..self.plain(None) };
-        shared.test_rules.extend(rules);
+        let Plan { operations, time_limit, test_rules: own, .. } = plan.clone();
+        let mut shared = Plan { operations, time_limit, ..self.plain(own.scope.executed()) };
+        let rounded = |limit: Duration| Duration::from_secs(limit.as_secs().next_power_of_two());
+        let Intervention { loss, timeout, .. } = own.intervention;
+        shared.test_rules.habits = own.habits;
+        shared.test_rules.intervention =
+            Intervention { loss, timeout: timeout.map(rounded), ..Intervention::default() };
         self.run(shared, runs)
     }
 
@@ -107,16 +103,15 @@ impl Baselines {
         plan: &Plan,
         runs: &mut Runs<'_>,
     ) -> Result<FixedParts, ExecuteError> {
-        let only = plan.test_rules.iter().find(|rule| matches!(rule, TestRule::Only(_)));
-        let run = self.run(varied(&self.plain(only.cloned())), runs)?;
+        let run = self.run(varied(&self.plain(plan.test_rules.scope.executed())), runs)?;
         let parts = run.exchanges.iter().flat_map(|exchange| name::pieces(&exchange.request.name));
         Ok(FixedParts(parts.map(str::to_owned).collect()))
     }
 
     /// One execution of the suite, or of only one case.
-    fn plain(&self, only: Option<TestRule>) -> Plan {
-        let mut plan = Plan { test_rules: BTreeSet::from_iter(only), ..calm(&self.plan) };
-        plan.test_rules.insert(TestRule::Lenient);
+    fn plain(&self, scope: CaseScope) -> Plan {
+        let test_rules = TestPlan { scope, ..TestPlan::observing(Habits::default()) };
+        let plan = Plan { test_rules, ..calm(&self.plan) };
         without_fault(&observing(&plan, 1), &[])
     }
 
@@ -133,7 +128,7 @@ fn size(account: &Account) -> usize {
 /// The first executions of a plan, without the recovery and the check.
 pub(super) fn observing(plan: &Plan, executions: usize) -> Plan {
     let mut plan = Plan { fail_fast: false, ..plan.clone() };
-    plan.test_rules.extend([TestRule::Probe, TestRule::EndsEarly]);
+    plan.test_rules.cut_short();
     plan.operations.iter_mut().for_each(|all| all.truncate(executions));
     plan
 }
@@ -143,10 +138,9 @@ pub(super) fn observing(plan: &Plan, executions: usize) -> Plan {
 pub(super) fn without_fault(plan: &Plan, earlier: &[Statement]) -> Plan {
     let mut plan = Plan { nemesis_script: Some(script::write(earlier)), ..plan.clone() };
     if earlier.is_empty() {
-        use TestRule::{EndsEarly, FaultPerCase, Lenient, Only, Probe, Reseeded};
-        plan.test_rules.retain(|rule| {
-            matches!(rule, EndsEarly | FaultPerCase | Lenient | Only(_) | Probe | Reseeded(_))
-        });
+        let rules = &mut plan.test_rules;
+        (rules.scope, rules.habits) = (rules.scope.executed(), Habits::default());
+        (rules.has_outage, rules.overlap) = (false, None);
         (plan.nemesis_kill_storage, plan.recovery) = (KillStorage::Kept, Duration::ZERO);
         if plan.operations.as_ref().is_some_and(|all| all.len() == 1 && all[0].at.is_zero()) {
             plan.time_limit = DOWNTIME;
@@ -159,7 +153,7 @@ pub(super) fn without_fault(plan: &Plan, earlier: &[Statement]) -> Plan {
 pub(crate) fn reseeded(original: &Plan, number: u32) -> Plan {
     let date = original.date.unwrap_or_default().checked_add(number * DATE_STEP);
     let mut plan = Plan { date: date.or(original.date), ..original.clone() };
-    plan.test_rules.insert(TestRule::Reseeded(number));
+    plan.test_rules.intervention.reseeding = number;
     plan
 }
 
@@ -173,8 +167,8 @@ pub(crate) fn with_readings(mut plan: Plan, times: &[Duration]) -> Plan {
     let cpu_limit = plan.cpu_limit.unwrap_or(Limits::default().cpu_time);
     plan.cpu_limit = Some(cpu_limit + CPU_PER_READING * times.len() as u32);
     plan.time_limit = times.iter().max().map_or(plan.time_limit, |last| *last + 2 * STATE_TIMEOUT);
-    plan.test_rules.remove(&TestRule::EndsEarly);
-    plan.test_rules.extend(times.iter().copied().map(TestRule::ReadsState));
+    plan.test_rules.ends_early = false;
+    plan.test_rules.intervention.readings.extend(times);
     plan
 }
 

@@ -1,5 +1,6 @@
 //! The plans of the experiments on one failure: replays of its run, each with one change.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -7,7 +8,8 @@ use glomers_world::Side;
 
 use super::runs::Change;
 use crate::plan::Plan;
-use crate::plan::service::{PointKind, TestRule};
+use crate::plan::service::PointKind;
+use crate::plan::test::{Hold, Intervention, Loss};
 use crate::run::account::Account;
 use crate::run::nemeses::script::{self, Start, Statement};
 use crate::run::nemeses::{ConnectionFault, Fault, KILL, REACTION_TIME};
@@ -35,7 +37,11 @@ impl FailedRun<'_> {
     /// Only the first faults.
     pub(super) fn with_faults(&self, count: usize) -> Change {
         let (kept, dropped) = self.faults.split_at(count);
-        self.change(dropped.first().map_or(Duration::MAX, |it| it.period().start), kept, [])
+        self.change(
+            dropped.first().map_or(Duration::MAX, |it| it.period().start),
+            kept,
+            Intervention::default(),
+        )
     }
 
     /// There are no faults, but the case starts as late as it did with them.
@@ -44,7 +50,7 @@ impl FailedRun<'_> {
         let executions = self.account.test.cases.iter().map(|case| case.execution);
         let first_final = executions.filter(|it| it.is_final).map(|it| it.start).min();
         if let Some(start) = first_final.filter(|_| self.case.execution.is_final) {
-            change.plan.test_rules.remove(&TestRule::EndsEarly);
+            change.plan.test_rules.ends_early = false;
             change.plan.time_limit = start.saturating_sub(self.replay.recovery);
         }
         change
@@ -52,7 +58,7 @@ impl FailedRun<'_> {
 
     /// From this time on, the test gets no answer.
     pub(super) fn cut_off(&self, at: Duration) -> Change {
-        let mut change = self.change(at, &self.faults, [TestRule::CutOff(at), self.timeout()]);
+        let mut change = self.change(at, &self.faults, self.losing(Loss::After(at)));
         change.plan.time_limit = change.plan.time_limit.min(self.case.period.end + DOWNTIME);
         change
     }
@@ -61,16 +67,31 @@ impl FailedRun<'_> {
     pub(super) fn held(&self, margin: Duration, is_cut_off: bool) -> Option<Change> {
         let start = self.hold_start()?;
         let healed = self.faults.iter().map(|fault| fault.period().end).max()?;
-        let mut rules = vec![TestRule::Held(start, healed.saturating_sub(start) + margin)];
-        if is_cut_off {
-            rules.extend(self.loses_writes_from(self.account.test.writes_before(start)));
-        }
-        Some(self.change(start, &self.faults, rules))
+        let mut intervention = match is_cut_off {
+            true => self.losing(Loss::WritesFrom(self.account.test.writes_before(start))),
+            false => Intervention::default(),
+        };
+        intervention.hold = Some(Hold::Frozen(start..healed.max(start) + margin));
+        Some(self.change(start, &self.faults, intervention))
     }
 
     /// There are no faults, but the test stands still from where the longest one met the case, for
     /// this much longer than they all have kept it from going on.
-    pub(super) fn only_held(&self, margin: Duration, limit: Duration) -> Option<Change> {
+    pub(super) fn only_held(&self, margin: Duration) -> Option<Change> {
+        self.only(Hold::Frozen(self.lost_time(margin, Duration::MAX)?))
+    }
+
+    /// There are no faults, but the test loses as much time as they have cost it, up to a limit.
+    pub(super) fn only_delayed(&self, limit: Duration) -> Option<Change> {
+        self.only(Hold::Delayed(self.lost_time(MIN_WAIT, limit)?))
+    }
+
+    fn only(&self, hold: Hold) -> Option<Change> {
+        let intervention = Intervention { hold: Some(hold), ..Intervention::default() };
+        Some(self.change(self.faults.first()?.period().start, &[], intervention))
+    }
+
+    fn lost_time(&self, margin: Duration, limit: Duration) -> Option<Range<Duration>> {
         let (begin, failure) = (self.case.period.start, &self.failure);
         let periods = self.faults.iter().map(Statement::period);
         let healed = periods.clone().map(|it| it.end).chain(failure.traffic.failed_at()).max()?;
@@ -79,18 +100,8 @@ impl FailedRun<'_> {
         let mut met = periods.filter(|it| begin <= it.end).map(|it| it.start.max(begin)..it.end);
         let longest = met.clone().rev().max_by_key(|it| it.end.saturating_sub(it.start));
         let [first, start] = [met.next(), longest].map(|it| it.map_or(begin, |it| it.start));
-        let hold = TestRule::Held(
-            start + REACTION_TIME,
-            limit.min(resumed.saturating_sub(first) + margin),
-        );
-        Some(self.change(self.faults.first()?.period().start, &[], [hold]))
-    }
-
-    /// There are no faults, but the test loses as much time as they have cost it, up to a limit.
-    pub(super) fn only_delayed(&self, limit: Duration) -> Option<Change> {
-        let mut change = self.only_held(MIN_WAIT, limit)?;
-        change.plan.test_rules.insert(TestRule::ClocksRun);
-        Some(change)
+        let start = start + REACTION_TIME;
+        Some(start..start + limit.min(resumed.saturating_sub(first) + margin))
     }
 
     /// The index of the exchange that was in flight at the last fault.
@@ -136,13 +147,13 @@ impl FailedRun<'_> {
         faults.push(statement(sent, Some(lasts), fault(Some(Side::Initiator))));
         faults.push(statement(period.end, None, fault(None)));
         faults.sort_by_key(|fault| fault.period().start);
-        Some(self.change(sent, &faults, []))
+        Some(self.change(sent, &faults, Intervention::default()))
     }
 
     /// Besides, the test gets no answer from this time on.
     pub(super) fn never_arrived_and_cut_off(&self, at: Duration) -> Option<Change> {
         let mut change = self.never_arrived()?;
-        change.plan.test_rules.extend([TestRule::CutOff(at), self.timeout()]);
+        change.plan.test_rules.intervention = self.losing(Loss::After(at));
         Some(Change { at: change.at.min(at), ..change })
     }
 
@@ -154,13 +165,13 @@ impl FailedRun<'_> {
         let write = failed.or_else(|| test.writes_before(trouble.period.end).checked_sub(1))?;
         let write = write.checked_sub(test.writes_before(trouble.execution.start))?;
         let write = write + usize::from(has_arrived);
-        let (mut rules, executions) = match trouble.execution == self.case.execution {
-            true => (vec![TestRule::LosesWrite(write as u64)], 1),
-            false => (self.loses_writes_from(write).to_vec(), 2),
+        let (intervention, executions) = match trouble.execution == self.case.execution {
+            true => (Intervention { loss: Some(Loss::Write(write)), ..Intervention::default() }, 1),
+            false => (self.losing(Loss::WritesFrom(write)), 2),
         };
-        rules.extend([TestRule::Probe, TestRule::EndsEarly]);
         // This is no replay: the troubled execution becomes the first one.
-        let mut change = self.change(Duration::ZERO, &[], rules);
+        let mut change = self.change(Duration::ZERO, &[], intervention);
+        change.plan.test_rules.cut_short();
         change.plan.operations = Some(vec![execution(0); executions]);
         change.plan.time_limit = self.replay.test_options().timeout + DOWNTIME;
         Some(change)
@@ -174,24 +185,20 @@ impl FailedRun<'_> {
         let at = self.replay.time_limit;
         let faults = [&self.faults[..], &[statement(at, Some(DOWNTIME), kill)]].concat();
         // The operations may have ended before the time limit, but not before the last fault.
-        let mut change = self.change(self.faults.last()?.period().start, &faults, []);
+        let mut change =
+            self.change(self.faults.last()?.period().start, &faults, Intervention::default());
         change.plan.time_limit = at + 2 * DOWNTIME;
         (!hosts.is_empty()).then_some(change)
     }
 
-    /// The replay until the end of the case, with these faults and further rules.
-    fn change(
-        &self,
-        at: Duration,
-        faults: &[Statement],
-        rules: impl IntoIterator<Item = TestRule>,
-    ) -> Change {
+    /// The replay until the end of the case, with these faults.
+    fn change(&self, at: Duration, faults: &[Statement], intervention: Intervention) -> Change {
         let nemesis_script = Some(script::write(faults));
         let mut plan = Plan { nemesis_script, fail_fast: false, ..self.replay.clone() };
-        plan.test_rules.extend(rules);
+        plan.test_rules.intervention = intervention;
         let CaseRun { execution, period, .. } = &self.case;
         if !execution.is_final {
-            plan.test_rules.extend([TestRule::Probe, TestRule::EndsEarly]);
+            plan.test_rules.cut_short();
             if let Some(operations) = &mut plan.operations {
                 operations.retain(|it| it.at < period.end || it.at <= execution.start);
             }
@@ -199,17 +206,14 @@ impl FailedRun<'_> {
         Change { plan, at: at.min(self.failure.at) }
     }
 
-    fn loses_writes_from(&self, index: usize) -> [TestRule; 3] {
-        [TestRule::LosesWrite(index as u64), TestRule::StaysCutOff, self.timeout()]
-    }
-
-    /// The timeout of a test that is cut off.
-    fn timeout(&self) -> TestRule {
+    /// A series of losses, with the timeout of a test that is cut off.
+    fn losing(&self, loss: Loss) -> Intervention {
         let overtime = if self.case.is_named() { OVERTIME_OF_SUITE } else { OVERTIME };
         let cases = self.account.test.cases.iter();
         let longest = cases.map(|case| case.period.end.saturating_sub(case.execution.start)).max();
         let timeout = longest.unwrap_or_default() + overtime;
-        TestRule::Timeout(timeout.min(self.replay.test_options().timeout))
+        let timeout = Some(timeout.min(self.replay.test_options().timeout));
+        Intervention { loss: Some(loss), timeout, ..Intervention::default() }
     }
 
     /// The test is held once the fault has done its damage, which may take the test's own timeout.

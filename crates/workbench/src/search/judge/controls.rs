@@ -8,7 +8,6 @@ use glomers_check::{Finding, FindingKind, Validity};
 
 use crate::plan::Plan;
 use crate::plan::cases::CaseVerdict;
-use crate::plan::service::TestRule;
 use crate::verdict::Conclusion;
 use crate::verdict::decision::decide;
 use crate::verdict::facts::{End, Part};
@@ -137,7 +136,7 @@ impl Lack {
         // Until the end of the wait, a longer run would be the same.
         let has_waited = account.ended >= account.ready + plan.time_limit + plan.recovery;
         // After an outage, the final execution fails for as long as the service backs off.
-        let is_backing_off = plan.test_rules.contains(&TestRule::Outage)
+        let is_backing_off = plan.test_rules.has_outage
             && (run.failure.is_none()
                 || kinds.iter().all(|it| may_be_late(it) || *it == FindingKind::TestFailed));
         if has_waited && is_backing_off {

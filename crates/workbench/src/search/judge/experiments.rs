@@ -17,7 +17,6 @@ use super::runs::{Abort, Change, Runs};
 use crate::executor::ExecuteError;
 use crate::plan::cases::{CaseResult, CaseVerdict, Cause, Extent, Flaw, Reason, Ruling};
 use crate::plan::cluster_file::TEST;
-use crate::plan::service::TestRule;
 use crate::run::account::Account;
 use crate::run::nemeses::{Fault, KILL};
 use crate::run::test_host::{CaseFailure, CaseRun, TEARDOWN, TestRecord};
@@ -75,7 +74,7 @@ impl ControlRuns for Experiments<'_, '_> {
             is_check: case.name == CaseResult::CHECK,
             is_concurrent: replay.concurrency > 1,
             follows_trouble: self.trouble().is_some(),
-            retries: !replay.test_rules.contains(&TestRule::Fragile) && !has_given_up,
+            retries: !replay.test_rules.habits.is_fragile && !has_given_up,
             is_repeated: self.failed.is_repeated(),
             is_fixture: in_flight.is_some_and(|request| {
                 !replay.nodes.contains(&request.src)
@@ -115,7 +114,7 @@ impl ControlRuns for Experiments<'_, '_> {
         let change = match experiment {
             Experiment::WithoutFaults => Some(failed.without_faults()),
             Experiment::HeldAndCutOff => failed.held(self.recovery, true),
-            Experiment::OnlyHeld => failed.only_held(self.recovery, Duration::MAX),
+            Experiment::OnlyHeld => failed.only_held(self.recovery),
             Experiment::OnlyDelayed => return self.only_delayed(),
             Experiment::Held => return self.held(),
             Experiment::NeverArrived => return self.never_arrived(),

@@ -6,7 +6,6 @@ use std::time::Duration;
 use super::controls::{Choice, Control};
 use crate::plan::Plan;
 use crate::plan::episodes::Episodes;
-use crate::plan::service::TestRule;
 use crate::run::nemeses::script::{self, Statement};
 use crate::run::registry;
 use crate::run::replay::Replay;
@@ -34,11 +33,7 @@ impl Policy {
             true => outage(plan).map_or(LONG_RECOVERY, |lasts| OUTAGE_RECOVERY + 2 * lasts),
             false => Duration::ZERO,
         };
-        let overlap = plan.test_rules.iter().find_map(|rule| match rule {
-            TestRule::MayOverlap(execution) => Some(*execution),
-            _ => None,
-        });
-        Self { long_recovery, overlap, may_replace: true }
+        Self { long_recovery, overlap: plan.test_rules.overlap, may_replace: true }
     }
 
     /// That of the seed which has found the run.
@@ -76,7 +71,7 @@ impl Policy {
 
 /// The length of the planned outage, if the plan has one.
 fn outage(plan: &Plan) -> Option<Duration> {
-    let is_outage = plan.test_rules.contains(&TestRule::Outage);
+    let is_outage = plan.test_rules.has_outage;
     let statements = is_outage.then(|| script::of_plan(plan))?.ok()?;
     let periods = statements.iter().map(Statement::period);
     Some(periods.clone().map(|it| it.end).max()? - periods.map(|it| it.start).min()?)

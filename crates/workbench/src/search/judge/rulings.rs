@@ -16,7 +16,6 @@ use crate::plan::cases::{
     CaseResult, CaseVerdict, Cause, DataCheck, FailureId, Flaw, Gap, Reason, Ruling,
 };
 use crate::plan::cluster_file::accepted::Tracing;
-use crate::plan::service::TestRule;
 use crate::run::CheckedPlan;
 use crate::run::account::Account;
 use crate::run::replay::Replay;
@@ -26,9 +25,7 @@ use crate::verdict::Conclusion;
 /// Whether a run has one planned fault, and a store whose data shows its effect. Under random
 /// faults, only the effect behind a failure is examined.
 pub(super) fn has_visible_effect(plan: &Plan, account: &Account) -> bool {
-    plan.test_rules.contains(&TestRule::EndsEarly)
-        && account.hits().next().is_some()
-        && plan.reads_state()
+    plan.test_rules.ends_early && account.hits().next().is_some() && plan.reads_state()
 }
 
 /// Adds the rulings to a run. A held test gives the service `recovery` after the faults. Returns how

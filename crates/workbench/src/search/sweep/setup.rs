@@ -11,7 +11,8 @@ use super::probe::survey::SECOND_SEED;
 use super::promise;
 use super::table::Table;
 use crate::plan::cases::CaseResult;
-use crate::plan::service::{PointKind, Survey, TestRule};
+use crate::plan::service::{PointKind, Survey};
+use crate::plan::test::Ending;
 use crate::plan::{KillStorage, Plan, PlannedHost};
 use crate::run::nemeses::{ADVERSARY, KILL, OPERATOR, STALL};
 use crate::search::judge::Baselines;
@@ -49,11 +50,11 @@ impl Setup {
     pub(super) fn new(mut base: Plan, limits: Limits, subject: Subject) -> Self {
         if let Some(length) = subject.test_length {
             fit_to_test(&mut base, length, &limits);
-            base.test_rules.insert(TestRule::Lenient);
-            base.test_rules.extend(subject.test_rules.iter().cloned());
+            base.test_rules.is_lenient = true;
+            base.test_rules.habits.add(&subject.habits);
         }
         if let Some(survey) = subject.survey.as_ref().filter(|_| limits.swarm.clients) {
-            base.test_rules.insert(TestRule::MayOverlap(survey.duration));
+            base.test_rules.overlap = Some(survey.duration);
         }
         base.durable_roles.clone_from(&subject.durable_roles);
         base.load.has_probed_roles =
@@ -160,7 +161,7 @@ impl Setup {
             Action::Overlap(count) if self.survey().is_ok_and(|survey| survey.has_clash) => {
                 (plan.seed, plan.stalls_threads) = (SECOND_SEED, true);
                 plan.operations.iter_mut().for_each(|all| all.truncate(count));
-                plan.test_rules.insert(TestRule::Probe);
+                plan.test_rules.ending = Ending::Nothing;
             }
             Action::Overlap(count) => {
                 if limits.swarm.latency {
@@ -174,7 +175,7 @@ impl Setup {
             Action::LoseReply | Action::LoseRequest | Action::LateReply
                 if self.is_of_library(trial) =>
             {
-                plan.test_rules.insert(TestRule::NoRecovery);
+                plan.test_rules.ending = Ending::Check;
             }
             _ => {}
         }

@@ -8,7 +8,6 @@ use glomers_node::Random;
 use super::limits::Swarm;
 use super::setup::Setup;
 use super::{promise, swarm};
-use crate::plan::service::TestRule;
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, KillStorage, Plan};
 use crate::run::nemeses::{ADVERSARY, KILL, LATE, OPERATOR, STALL};
@@ -191,7 +190,7 @@ impl Turn<'_> {
     pub(super) fn overlap(&self, plan: &mut Plan) {
         let Setup { limits, subject, .. } = self.setup;
         let can_overlap = self.setup.survey().is_ok_and(|survey| survey.no_overlap.is_none());
-        if can_overlap && !subject.test_rules.contains(&TestRule::Fragile) && limits.swarm.clients {
+        if can_overlap && !subject.habits.is_fragile && limits.swarm.clients {
             plan.concurrency = 2;
             plan.rate_hz *= if limits.swarm.rate { 2.0 } else { 1.0 };
         }

@@ -12,11 +12,10 @@ use glomers_check::{
     Verdict,
 };
 
-use super::completion::{Requests, failures};
+use super::completion::{LENIENT, Requests, failures};
 use super::released::{self, Circumstances};
 use crate::plan::cases::{CaseResult, CaseVerdict, Cause, Reason};
 use crate::plan::cluster_file::definition::CHECK;
-use crate::plan::service::TestRule;
 use crate::similarity::pattern;
 use crate::text::{count, joined};
 use crate::workloads::clients::is_timeout;
@@ -147,7 +146,7 @@ impl Checker for Executions {
 
 impl Executions {
     fn complete(&mut self, invocation: u64, completion: &Operation) {
-        let is_in_sweep = TestRule::Lenient.key().and_then(|key| completion.get(key)).is_some();
+        let is_in_sweep = completion.get(LENIENT).is_some();
         let cases = failures(completion);
         self.is_checked |= is_in_sweep && (completion.is_ok() || cases.is_some());
         if completion.f != CHECK {

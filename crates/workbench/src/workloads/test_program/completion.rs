@@ -7,10 +7,17 @@ use serde::de::DeserializeOwned;
 use serde::de::value::{Error, StrDeserializer};
 
 use crate::plan::cases::{CaseResult, Reason, Ruling};
+use crate::plan::test::{Ending, TestPlan};
 
 /// Marks a final execution that is retried if a request has failed.
 pub(super) const RETRIED: &str = "retried?";
 const FAILURES: &str = "failures";
+/// The keys for the parts of a [`TestPlan`] that a checker needs.
+pub(super) const LENIENT: &str = "lenient?";
+pub(super) const FRAGILE: &str = "fragile?";
+pub(super) const OUTAGE: &str = "outage?";
+pub(super) const GIVES_UP: &str = "gives-up?";
+pub(super) const INDEPENDENT: &str = "independent?";
 
 /// What happened to the requests of an execution or a case.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,6 +43,19 @@ impl Requests {
             .into_iter()
             .find(|it| Self::NAMES[*it as usize] == name)
     }
+}
+
+/// The keys that each completion of a run has.
+pub(super) fn keys(plan: &TestPlan) -> impl Iterator<Item = &'static str> {
+    let all = [
+        (LENIENT, plan.is_lenient),
+        (FRAGILE, plan.habits.is_fragile),
+        (OUTAGE, plan.has_outage),
+        (GIVES_UP, plan.earlier.gives_up),
+        (INDEPENDENT, plan.earlier.is_independent),
+        ("probe?", plan.ending == Ending::Nothing),
+    ];
+    all.into_iter().filter(|(_, is_set)| *is_set).map(|(key, _)| key)
 }
 
 /// Whether a final execution gets another try. A pool may hold several dead connections, and each

@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use glomers_check::{Operation, OperationKind};
 
-use super::completion::{Requests, is_retried};
+use super::completion::{FRAGILE, GIVES_UP, INDEPENDENT, LENIENT, OUTAGE, Requests, is_retried};
 use crate::plan::cases::Reason;
 use crate::plan::cluster_file::definition::CHECK;
-use crate::plan::service::TestRule;
 
 /// The keys of a completion whose test has `allow-failure`, and whose message is listed there.
 pub(super) const ALLOWED_TO_FAIL: &str = "allow-failure?";
@@ -30,7 +29,6 @@ pub(super) struct Circumstances {
 pub(super) fn of(completion: &Operation, circumstances: Circumstances) -> Reason {
     let Circumstances { calm_for, overlaps_fault, follows_failure } = circumstances;
     let has = |key| completion.get(key).is_some();
-    let is = |rule: TestRule| rule.key().is_some_and(has);
     let (is_run, is_allowed) = (completion.f != CHECK, has(ALLOWED_TO_FAIL));
     let Some(requests) = Requests::of(completion) else {
         return if is_allowed { Reason::FailedRequest } else { Reason::MustPass };
@@ -38,25 +36,23 @@ pub(super) fn of(completion: &Operation, circumstances: Circumstances) -> Reason
     let is_timeout = completion.kind == OperationKind::Info;
     let is_recent = calm_for.is_none_or(|calm| calm < AFTERMATH);
     let is_during_faults = !has("final?");
-    let is_outlasted = is(TestRule::Outage)
+    let is_outlasted = has(OUTAGE)
         && overlaps_fault
-        && (calm_for.is_none() || is(TestRule::GivesUp) || is_timeout && is_recent);
+        && (calm_for.is_none() || has(GIVES_UP) || is_timeout && is_recent);
     let is_broken = match requests {
         Requests::Answered => false,
-        Requests::SomeFailed => is_allowed && (is(TestRule::Fragile) || !is(TestRule::Lenient)),
+        Requests::SomeFailed => is_allowed && (has(FRAGILE) || !has(LENIENT)),
         Requests::LastFailed => {
-            is_allowed
-                || is(TestRule::Outage)
-                || is(TestRule::Lenient) && (is_recent || !is_timeout)
+            is_allowed || has(OUTAGE) || has(LENIENT) && (is_recent || !is_timeout)
         }
     };
     if has(LISTED) || is_retried(completion) || is_during_faults && (is_outlasted || is_broken) {
         Reason::FailedRequest
-    } else if requests == Requests::LastFailed || is(TestRule::Independent) {
+    } else if requests == Requests::LastFailed || has(INDEPENDENT) {
         Reason::MustPass
     } else if is_allowed {
         if is_run { Reason::Open } else { Reason::MustPass }
-    } else if is_during_faults && requests == Requests::SomeFailed && is(TestRule::Fragile) {
+    } else if is_during_faults && requests == Requests::SomeFailed && has(FRAGILE) {
         Reason::Continued
     } else if follows_failure {
         Reason::MaybeLeftovers

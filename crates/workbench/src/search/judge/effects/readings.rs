@@ -10,7 +10,7 @@ use super::data::Data;
 use super::operation::{Layout, is_own};
 use super::values::Clock;
 use crate::plan::Plan;
-use crate::plan::service::TestRule;
+use crate::plan::test::Hold;
 use crate::run::account::Account;
 use crate::run::requests::MIN_WAIT;
 use crate::search::judge::baselines::with_readings;
@@ -63,11 +63,12 @@ impl Cut<'_> {
             Wait::For(delay) => self.at + delay,
         };
         let mut plan = with_readings(self.plan.clone(), &[time]);
-        let limit = plan.time_limit;
+        let (limit, intervention) = (plan.time_limit, &mut plan.test_rules.intervention);
         match self.layout {
-            Layout::Remote => plan.test_rules.extend([TestRule::Held(self.at, limit)]),
+            Layout::Remote => intervention.hold = Some(Hold::Frozen(self.at..self.at + limit)),
             Layout::Embedded => {
-                plan.test_rules.extend([TestRule::Withheld(self.at), TestRule::Timeout(limit)]);
+                intervention.hold = Some(Hold::Unanswered(self.at));
+                intervention.timeout = Some(limit);
             }
         }
         plan

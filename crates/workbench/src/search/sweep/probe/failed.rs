@@ -58,9 +58,10 @@ impl FailedProbe {
             fail_fast: true,
             expectations: Vec::new(),
             availability: AvailabilityGoal::None,
-            test_rules: &self.plan.test_rules | &base.test_rules,
             ..self.plan.clone()
         };
+        plan.test_rules.habits.add(&base.test_rules.habits);
+        plan.test_rules.overlap = base.test_rules.overlap;
         plan.load.waits_for_recovery = base.load.waits_for_recovery;
         if !plan.has_test() && needs_calm_period(&plan) {
             add_calm_period(&mut plan);

@@ -7,7 +7,8 @@ use std::time::Duration;
 use super::baseline::{ProbeError, baseline};
 use crate::executor::{ExecuteError, Executor};
 use crate::plan::cases::CaseResult;
-use crate::plan::service::{Point, PointKind, TestRule};
+use crate::plan::service::{Point, PointKind};
+use crate::plan::test::{Habits, TestPlan};
 use crate::plan::{FaultScript, KillStorage, Plan};
 use crate::run::CheckedPlan;
 use crate::run::account::Account;
@@ -23,13 +24,14 @@ pub(crate) struct TestProfile {
     pub(crate) duration: Duration,
     /// In the order of the suite.
     pub(crate) cases: Vec<String>,
-    pub(super) rules: BTreeSet<TestRule>,
+    pub(super) habits: Habits,
 }
 
 impl TestProfile {
     /// Runs the whole test of a seed's plan without faults, and then with lost requests.
     pub(crate) fn learn(seed: &Plan, executor: &Executor<'_>) -> Result<Self, ProbeError> {
-        let plan = Plan { test_rules: BTreeSet::new(), time_limit: DOWNTIME, ..trial::calm(seed) };
+        let plan =
+            Plan { test_rules: TestPlan::default(), time_limit: DOWNTIME, ..trial::calm(seed) };
         let Some((_, run)) = baseline(&plan, executor)? else { return Ok(Self::default()) };
         let baseline = run.conclusion;
         let mut profile = Self::of(&baseline);
@@ -45,37 +47,38 @@ impl TestProfile {
         Self {
             duration: duration(baseline),
             cases: distinct(names.filter(|name| *name != CaseResult::CHECK)),
-            rules: expectations(&baseline.facts.account).collect(),
+            habits: expectations(&baseline.facts.account),
         }
     }
 
     /// Adds the run of [`lost_requests`].
     pub(super) fn add_losses(&mut self, run: &Conclusion) {
-        self.rules.extend(has_failed(run).then_some(TestRule::Fragile));
+        self.habits.is_fragile |= has_failed(run);
         self.add_faults(run);
     }
 
     /// Adds what passing cases have logged under faults.
     pub(super) fn add_faults(&mut self, run: &Conclusion) {
         let entries = cases(run).iter().flat_map(|case| &case.log_entries);
-        self.rules.extend(entries.copied().map(TestRule::Expects));
+        self.habits.expected.extend(entries);
     }
 
     /// A run that only observes one execution.
     pub(super) fn probe(&self, plan: &Plan) -> Plan {
-        self.applied_to(Plan {
+        Plan {
             seed: PROBE_SEED,
             time_limit: 2 * self.duration + DOWNTIME,
             nemesis_kill_storage: KillStorage::Kept,
-            test_rules: BTreeSet::from([TestRule::Lenient, TestRule::Probe]),
+            test_rules: TestPlan::observing(self.habits.clone()),
             ..trial::calm(plan)
-        })
+        }
     }
 
-    /// The plan with these rules in place of those that were learned earlier.
+    /// The plan with these habits in place of what was learned earlier.
     pub(crate) fn applied_to(&self, mut plan: Plan) -> Plan {
-        plan.test_rules.retain(|rule| !rule.is_learned());
-        plan.test_rules.extend(self.rules.iter().cloned());
+        plan.test_rules.habits = self.habits.clone();
+        plan.test_rules.earlier.honest_messages.clear();
+        plan.test_rules.earlier.rulings.clear();
         plan
     }
 }
@@ -95,10 +98,13 @@ pub(super) fn lost_requests(probe: &Plan, baseline: &Conclusion) -> Plan {
 }
 
 /// What might look like a failure, but also happens in this run without faults.
-pub(crate) fn expectations(Account { test, .. }: &Account) -> impl Iterator<Item = TestRule> {
+pub(crate) fn expectations(Account { test, .. }: &Account) -> Habits {
     let hashes = test.cases.iter().flat_map(|case| case.traffic.errors.union(&case.log_entries));
-    let plan = test.is_unplanned.then_some(TestRule::Unplanned);
-    hashes.copied().map(TestRule::Expects).chain(plan)
+    Habits {
+        is_fragile: false,
+        is_unplanned: test.is_unplanned,
+        expected: hashes.copied().collect(),
+    }
 }
 
 /// How long the first execution has taken.

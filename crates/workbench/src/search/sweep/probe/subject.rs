@@ -6,7 +6,7 @@
 //! A broken recovery must not turn off its own test. So such a file is also state if the restarted
 //! node dies or hangs, or if it discards the data but tries to read the file or syncs it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -15,7 +15,8 @@ use serde::{Deserialize, Serialize};
 use super::failed::FailedProbe;
 use super::sample::Sample;
 use crate::plan::episodes::{Phase, Point};
-use crate::plan::service::{Survey, TestRule};
+use crate::plan::service::Survey;
+use crate::plan::test::{Habits, as_rules};
 use crate::plan::{KillStorage, Plan, PlannedHost};
 use crate::run::account::FileUse;
 use crate::run::nemeses::KILL;
@@ -40,7 +41,8 @@ pub struct Subject {
     /// How long a test program takes without faults, rounded up.
     pub(crate) test_length: Option<Duration>,
     /// Which errors it expects, and how it takes a lost request.
-    pub(crate) test_rules: BTreeSet<TestRule>,
+    #[serde(rename = "test_rules", with = "as_rules")]
+    pub(crate) habits: Habits,
     /// Its points, if faults may be planned there.
     pub(crate) survey: Option<Survey>,
     /// The phases of each role.

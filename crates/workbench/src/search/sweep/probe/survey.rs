@@ -53,7 +53,7 @@ pub(super) fn survey(
     runs[1..].iter().for_each(|run| profile.add_faults(&run.conclusion));
     let switches = runs.iter().map(|run| run.conclusion.facts.account.thread_switches).max();
     let has_threads = switches >= Some(MIN_SWITCHES);
-    let mut subject = Subject { test_rules: profile.rules, has_threads, ..Subject::default() };
+    let mut subject = Subject { habits: profile.habits, has_threads, ..Subject::default() };
     let [losses, second, kills @ ..] = &runs[..] else { return Ok(subject) };
 
     // A test that has failed has not sent all its requests.

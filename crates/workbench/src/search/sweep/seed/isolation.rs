@@ -3,7 +3,7 @@
 use super::Seed;
 use crate::executor::ExecuteError;
 use crate::plan::Plan;
-use crate::plan::service::TestRule;
+use crate::plan::test::CaseScope;
 use crate::run::CheckedPlan;
 use crate::run::account::Account;
 use crate::run::test_host::CaseRun;
@@ -32,7 +32,8 @@ impl Seed {
                 let Some(isolated) = trial.isolated(&name, &suite.hosts(), alone) else { continue };
                 plan = self.setup.plan_of(self.trial.insert(isolated), suite.seed);
             }
-            plan.test_rules.extend(expectations(alone).chain([TestRule::Only(name)]));
+            plan.test_rules.habits.add(&expectations(alone));
+            plan.test_rules.scope = CaseScope::Only(name);
             self.plan = CheckedPlan::new(plan)?;
             if earlier_repetitions.next().is_none() {
                 break;

@@ -8,7 +8,7 @@ use glomers_protocol::NodeId;
 use super::Strategy;
 use crate::plan::PlannedHost;
 use crate::plan::cluster_file::TEST;
-use crate::plan::service::{Context, Point, PointKind, Survey, TestRule};
+use crate::plan::service::{Context, Point, PointKind, Survey};
 use crate::run::requests::{MIN_WAIT, name};
 use crate::search::points::is_commit;
 use crate::search::sweep::setup::{Reason, Setup, require};
@@ -48,7 +48,7 @@ fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
     let test = NodeId::from(TEST);
     let has_application = requests().any(|it| it.src != test);
     let is_fragile =
-        setup.base.test_rules.contains(&TestRule::Fragile) && !setup.base.test_options().has_check;
+        setup.base.test_rules.habits.is_fragile && !setup.base.test_options().has_check;
     let (mut ranked, mut writes) = (Vec::new(), BTreeSet::new());
     for point in &survey.points {
         let find = |name: &NodeId| hosts.iter().find(|host| host.name == *name);

@@ -1,0 +1,144 @@
+//! What a search adds to a cluster file's `[test]`.
+//!
+//! - `released`: the form in which files have it.
+
+mod released;
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use self::released::TestRule;
+pub(crate) use self::released::{Earlier, as_rules};
+
+/// How one run executes the test, and how it takes a failure. The default is a single run.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "Vec<TestRule>", into = "Vec<TestRule>")]
+pub struct TestPlan {
+    /// Whether an execution may fail at a request that a fault breaks. One must then pass after the
+    /// recovery.
+    pub(crate) is_lenient: bool,
+    pub(crate) scope: CaseScope,
+    /// Whether the operations end as soon as the listed ones and the script are done.
+    pub(crate) ends_early: bool,
+    pub(crate) ending: Ending,
+    /// Whether the fault may outlast the test's retries and deadlines.
+    pub(crate) has_outage: bool,
+    /// If the sweep, and not the user, lets executions overlap: how long one takes without faults.
+    pub(crate) overlap: Option<Duration>,
+    pub(crate) habits: Habits,
+    /// Only control runs have one. They are never stored, and neither is this.
+    pub(crate) intervention: Intervention,
+    pub(crate) earlier: Earlier,
+}
+
+/// Which cases an execution runs.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) enum CaseScope {
+    #[default]
+    Suite,
+    /// The whole suite runs, but the fault is aimed at this case.
+    AimsAt(String),
+    Only(String),
+}
+
+/// What follows the faults.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Ending {
+    /// An execution shows that the servers have recovered, and then the check runs.
+    #[default]
+    Recovery,
+    /// No server has met the fault, so only the check runs.
+    Check,
+    /// The run only observes.
+    Nothing,
+}
+
+/// What a probe has learned about one version of the test.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Habits {
+    /// Whether it does not retry a lost request, or its retries are lost too.
+    pub(crate) is_fragile: bool,
+    /// Whether it prints TAP without a plan.
+    pub(crate) is_unplanned: bool,
+    /// The hashes of the errors that its cases get without faults, and of the entries that they log
+    /// although they pass.
+    pub(crate) expected: BTreeSet<u32>,
+}
+
+/// What a control run does to the test. Times count from the first operation.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Intervention {
+    pub(crate) hold: Option<Hold>,
+    pub(crate) loss: Option<Loss>,
+    /// In place of the file's timeout.
+    pub(crate) timeout: Option<Duration>,
+    /// When the key `state` reads the data of each store. The last reading ends the run.
+    pub(crate) readings: BTreeSet<Duration>,
+    /// This number changes the seeds of the programs, but not those of the network and the faults.
+    pub(crate) reseeding: u32,
+}
+
+/// How the test is kept from going on.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Hold {
+    /// Its host and its clocks stand still.
+    Frozen(Range<Duration>),
+    /// Its host stands still, but its clocks keep running.
+    Delayed(Range<Duration>),
+    /// From this time on, nothing arrives on the connections of its host to itself.
+    Unanswered(Duration),
+}
+
+/// Which of the test's requests are lost. A series of losses ends with its execution.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Loss {
+    /// The write with this index.
+    Write(usize),
+    /// That one, and all later ones.
+    WritesFrom(usize),
+    /// All that have no answer at this time, and all later ones.
+    After(Duration),
+}
+
+impl TestPlan {
+    /// That of a probe's run, which executes its operations and does nothing else.
+    pub(crate) fn observing(habits: Habits) -> Self {
+        Self { is_lenient: true, ending: Ending::Nothing, habits, ..Self::default() }
+    }
+
+    /// Ends the run with its last operation or fault.
+    pub(crate) fn cut_short(&mut self) {
+        (self.ends_early, self.ending) = (true, Ending::Nothing);
+    }
+}
+
+impl CaseScope {
+    /// The case that the run is about.
+    pub(crate) fn case(&self) -> Option<&String> {
+        if let Self::Only(case) | Self::AimsAt(case) = self { Some(case) } else { None }
+    }
+
+    /// The scope that executes the same cases, and has no aim.
+    pub(crate) fn executed(&self) -> Self {
+        if let Self::Only(_) = self { self.clone() } else { Self::Suite }
+    }
+}
+
+impl Habits {
+    /// Adds what another run has shown.
+    pub(crate) fn add(&mut self, other: &Self) {
+        self.is_fragile |= other.is_fragile;
+        self.is_unplanned |= other.is_unplanned;
+        self.expected.extend(&other.expected);
+    }
+}
+
+impl Hold {
+    /// When the host stands still, if it does.
+    pub(crate) fn period(&self) -> Option<&Range<Duration>> {
+        if let Self::Frozen(period) | Self::Delayed(period) = self { Some(period) } else { None }
+    }
+}
