@@ -92,6 +92,90 @@ fn an_exit_is_normal_only_with_restart() {
 }
 
 #[test]
+fn the_requests_to_an_application_inside_the_test_have_points() {
+    let Some(sandbox) = project() else { return };
+    sandbox.write("own.c", include_str!("nodes/own_application.c"));
+    compile(sandbox.path(), "cc -pthread -o own own.c");
+    let tables = format!("{DB}[test]\nrun = \"./own 'sleep 0.1; sh {{here}}/set.sh add'\"");
+    let request = "when test requests point \"POST /add\" from test";
+
+    let spared = format!("{request} after 1ms reset test\n{request} for 50ms cut test from db");
+    scripted(&sandbox, &tables, &spared).expect_code(0);
+    let lost = scripted(&sandbox, &tables, &format!("{request} reset this connection"));
+    lost.expect_code(1).expect_said(&["test → test", "no reply"]);
+
+    sandbox.glomers("sweep --cluster set.toml --strategy points").expect_code(0);
+    let page = fs::read_to_string(sandbox.store().join("sweep.html")).expect("it is written");
+    assert!(page.contains("test → test &quot;POST /add"), "{page}");
+
+    let isolated = test(&sandbox, &format!("{DB}[test]\nrun = './own true'"), "--nemesis none");
+    isolated.expect_said(&["never reached a server"]);
+}
+
+/// A service that logs "up" after this shell command, unless that fails.
+fn service(name: &str, start: &str, keys: &str) -> String {
+    format!("[host.{name}]\nrun = \"sh -ec '{start}; echo up; exec sleep 99'\"\n{keys}\n")
+}
+
+/// Fails unless `db` answers.
+const ASK_DB: &str = "sh {here}/set.sh add";
+const NEEDS_DB: &str = "needs = ['db']\nready.log = 'up'";
+const IDLE_TEST: &str = "[test]\nrun = 'sh {here}/set.sh add'\nallow-failure = true\n";
+const EXCUSE: &str = "api exited after a fault had disturbed its start";
+
+#[test]
+fn a_service_may_exit_at_a_start_that_a_fault_disturbs() {
+    let Some(sandbox) = project() else { return };
+    let impatient = format!("timeout 0.5 {ASK_DB}");
+    for (keys, faults) in [
+        (NEEDS_DB, "at 500ms for 2s kill db\nat 500ms for 100ms kill api"),
+        (NEEDS_DB, "at 500ms for 2s pause db\nat 500ms for 100ms kill api"),
+        (NEEDS_DB, "at 500ms for 2s cut api from db\nat 500ms for 100ms kill api"),
+        // No fault is active anymore, but `db` is still starting.
+        (NEEDS_DB, "at 500ms for 100ms kill db, api"),
+        ("needs = ['db']", "at 500ms for 100ms kill db, api"),
+    ] {
+        let tables = [DB, &service("api", &impatient, keys), IDLE_TEST].concat();
+        scripted(&sandbox, &tables, faults).expect_code(0).expect_said(&[EXCUSE]);
+        let starts = printed(&sandbox, "api", "api").into_iter().filter(|line| line == "up");
+        assert_eq!(starts.count(), 2, "{faults}");
+    }
+}
+
+#[test]
+fn an_exit_that_no_fault_explains_is_a_failure() {
+    let Some(sandbox) = project() else { return };
+    let (corrupt, both) = ("mkdir lock", "at 500ms for 100ms kill api, worker");
+    let late = "test -e old && { echo up; sleep 0.1; exit 1; }; touch old; sync";
+    let crash = "test -e old && kill -SEGV $$; touch old; sync";
+    let outage = "at 500ms for 2s kill db\nat 500ms for 100ms kill api";
+    for (api, worker, faults) in [
+        (corrupt, "true", "at 500ms for 100ms kill api"),
+        (corrupt, "true", "at 500ms for 10s deploy api"),
+        (corrupt, "true", outage),
+        // They don't excuse each other forever.
+        (corrupt, corrupt, both),
+        (late, "true", outage),
+        (crash, "true", outage),
+    ] {
+        let services = [service("api", api, NEEDS_DB), service("worker", worker, NEEDS_DB)];
+        sandbox.write("faults.txt", faults);
+        let tables = [DB, &services.concat(), IDLE_TEST].concat();
+        test(&sandbox, &tables, "--nemesis-script faults.txt").expect_code(1);
+        assert!(
+            ["node-exited", "node-killed"].contains(&kind(&sandbox).as_str().unwrap()),
+            "{api}"
+        );
+        let is_excused = sandbox.read("facts.json").contains(EXCUSE);
+        assert_eq!(
+            is_excused,
+            api == corrupt && [outage, both].contains(&faults),
+            "{api}: {faults}"
+        );
+    }
+}
+
+#[test]
 fn a_test_that_fails_without_faults_has_no_verdict() {
     let Some(sandbox) = project() else { return };
     for (keys, expected) in [

@@ -113,6 +113,8 @@ impl Behavior {
     pub(crate) const ALWAYS_STOPPABLE: Self = Self::since(8);
     /// The world carries the TCP connections of a test to an application on its own host.
     pub(crate) const EXPOSED_LOOPBACK: Self = Self::since(8);
+    /// Beside a test, a server is restarted if it exits during a start that a fault has disturbed.
+    pub(crate) const RETRIED_STARTS: Self = Self::since(8);
 
     const fn since(revision: u32) -> Self {
         assert!(revision <= LATEST, "new plans must have every behavior");

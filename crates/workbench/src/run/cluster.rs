@@ -1,9 +1,11 @@
 //! The hosts of a run: starts, kills and pauses them, and opens clients. `host` is a row of their
 //! table. `membership` handles joins and leaves, `machines` the hosts of a cluster file, `hardware`
-//! clocks and disks, `exits` what follows an exit, `startup` the CPU limit during a start,
-//! `commands` the operator commands, and `durability` which hosts are meant to survive a kill.
+//! clocks and disks, `exits` what follows an exit, `disturbed_starts` which exits during a start
+//! a fault explains, `startup` the CPU limit during a start, `commands` the operator commands, and
+//! `durability` which hosts are meant to survive a kill.
 
 mod commands;
+mod disturbed_starts;
 mod durability;
 mod exits;
 mod hardware;
@@ -27,6 +29,7 @@ use glomers_world::{
 
 pub(crate) use self::commands::CommandOutcome;
 use self::commands::Execution;
+pub(crate) use self::exits::Circumstances;
 pub(crate) use self::hardware::NodeKind;
 pub(crate) use self::host::DiskFault;
 use self::host::{Host, Membership, State};
@@ -109,6 +112,8 @@ pub(crate) struct Cluster {
     real_servers: Option<Servers>,
     set_up: Option<SetUp>,
     pub(crate) revision: u32,
+    /// Whether a server without `restart` is restarted if a fault has made its start fail.
+    retries_starts: bool,
     /// The plan's hosts, and then the nodes that have joined, including those that have left.
     hosts: Vec<Host>,
     /// The exits after which a server was restarted.
@@ -141,6 +146,7 @@ impl Cluster {
             changes: Changes::new(&plan.nodes),
             startups: Startups::default(),
             revision: plan.revision,
+            retries_starts: plan.has_test() && plan.has(Behavior::RETRIED_STARTS),
             hosts: hosts.collect(),
             restarts: Vec::new(),
             excused_exits: Vec::new(),
@@ -368,6 +374,10 @@ impl Cluster {
             return;
         }
         self.forget(world, node);
+        let host = &mut self.hosts[node];
+        host.is_retrying = matches!(host.state, State::RestartAt(_));
+        host.ready_at = None;
+
         match self.launch(world, node) {
             Ok(()) if self.hosts[node].kind == Kind::Node => self.send_init(world, node),
             // A server's client has survived, and needs no init.

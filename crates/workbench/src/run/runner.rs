@@ -26,7 +26,7 @@ use self::batch::BatchState;
 use super::CheckedPlan;
 use super::cancel::Cancel;
 use super::clients::Clients;
-use super::cluster::{Cluster, Hosting, SnapshotReader};
+use super::cluster::{Circumstances, Cluster, Hosting, SnapshotReader};
 use super::ending::{Ended, Ending, RunError};
 use super::event::{Event, Observer};
 use super::lateness::Lateness;
@@ -433,11 +433,14 @@ impl<'a> Runner<'a> {
         self.cluster.observe_disks(&self.world);
         self.log_syncs();
         self.cluster.end_due_startups(&mut self.world);
+        self.cluster.observe_readiness(&self.world);
         for exit in turn.exits {
-            let is_after_fault = !self.nemesis.is_idle_for(FAULT_AFTERMATH, self.elapsed());
-            let backoff = self.nemesis.backoff(&self.plan, self.elapsed());
-            let exit = self.cluster.observe_exit(&mut self.world, exit, is_after_fault, backoff);
-            if let Some(exit) = exit {
+            let circumstances = Circumstances {
+                is_after_fault: !self.nemesis.is_idle_for(FAULT_AFTERMATH, self.elapsed()),
+                disrupted_until: self.nemesis.disrupted_until(),
+                backoff: self.nemesis.backoff(&self.plan, self.elapsed()),
+            };
+            if let Some(exit) = self.cluster.observe_exit(&mut self.world, exit, &circumstances) {
                 self.observer.event(&Event::NodeExited { exit: &exit });
                 self.exits.push(exit);
             }

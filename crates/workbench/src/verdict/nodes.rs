@@ -66,7 +66,7 @@ pub(super) fn of_notes<'a>(notes: impl Iterator<Item = &'a Note>) -> Vec<Warning
     groups.iter().map(|(first, others)| shared_warning(first.to_string(), others)).collect()
 }
 
-/// One warning for each kind of exit that a disk error or SIGTERM has excused.
+/// One warning for each kind of exit that a disk error, SIGTERM or a disturbed start has excused.
 pub(super) fn of_excused_exits(exits: &[String]) -> impl Iterator<Item = Warning> {
     grouped_messages(exits.iter().map(String::as_str)).into_iter().map(|(exit, times)| {
         let sentence = format!("Node {exit}\nThat is allowed, and the node was restarted.");

@@ -17,7 +17,8 @@ fn start_test(machines: &mut Machines, commands: &str) -> HostIndex {
 
 /// Starts a test that connects to itself. It then forks, so that each end has its own commands.
 fn start(machines: &mut Machines, address: &str, server: &str, client: &str) -> HostIndex {
-    let commands = format!("listen 80 connect {address} 80 fork close accept {server} child {client}");
+    let commands =
+        format!("listen 80 connect {address} 80 fork close accept {server} child {client}");
     start_test(machines, &commands)
 }
 

@@ -17,6 +17,8 @@ use crate::plan::document::Mistake;
 
 /// How long a server may take to become ready, unless its file says otherwise.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
+/// The delay of `restart = true`.
+pub(crate) const RESTART_DELAY: Duration = Duration::from_secs(1);
 
 /// How long a `setup` or operator command or an execution of the test may take, in virtual time.
 pub(super) const TASK_TIMEOUT: Duration = Duration::from_secs(300);

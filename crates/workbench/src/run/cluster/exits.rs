@@ -1,5 +1,6 @@
 //! What follows the exit of a host. Servers with the key `restart` are restarted, as by a service
-//! manager. Whether that excuses their exit is for the verdict to decide.
+//! manager. Whether that excuses their exit is for the verdict to decide. Other servers are
+//! restarted only after an exit that a fault excuses.
 
 use std::time::Duration;
 
@@ -11,6 +12,7 @@ use glomers_world::{ExitReport, ExitStatus, NoteKind, SpawnError, World};
 use super::Cluster;
 use super::host::{Host, State};
 use crate::plan::Kind;
+use crate::plan::cluster_file::definition::RESTART_DELAY;
 use crate::run::account::Restart;
 use crate::run::servers::command::TERMINATE;
 use crate::run::servers::exit::Exit;
@@ -20,15 +22,23 @@ const MAX_FAILED_STARTS: u32 = 5;
 const SIGABRT: i32 = 6;
 const SIGTERM: i32 = 15;
 
+/// The faults at the time of an exit.
+pub(crate) struct Circumstances {
+    /// Whether a fault is active, or so recent that hosts may still be recovering from it.
+    pub(crate) is_after_fault: bool,
+    /// The end of the last fault that could make a request fail. [`Time::MAX`] if one is active.
+    pub(crate) disrupted_until: Option<Time>,
+    /// The least time until a restart.
+    pub(crate) backoff: Duration,
+}
+
 impl Cluster {
     /// Updates the state of a host that has exited. Returns the exit if the host stays down.
-    /// `backoff` is the least time until a restart.
     pub(crate) fn observe_exit(
         &mut self,
         world: &mut World,
         mut exit: ExitReport,
-        is_after_fault: bool,
-        backoff: Duration,
+        circumstances: &Circumstances,
     ) -> Option<ExitReport> {
         let Some(index) = self.hosts.iter().position(|host| host.name == exit.node) else {
             return Some(exit);
@@ -42,10 +52,9 @@ impl Cluster {
             host.state = State::Down;
         }
         let is_requested = host.terminated == Some(exit.host);
-        // Exiting is a correct response to an error of the disk, and so is an abort.
-        let is_response =
-            host.disk_state.has_failed_call && exit.status.signal().is_none_or(|it| it == SIGABRT);
-        if (is_requested || is_response) && !is_memory_fault(&exit) {
+        // Exiting is a correct response to an error of the disk.
+        let is_response = host.disk_state.has_failed_call && is_deliberate(&exit);
+        if is_requested && !is_memory_fault(&exit) || is_response {
             if !is_requested {
                 world.add_note(exit.host, NoteKind::ExitAfterFailedSync);
                 self.excused_exits.push(describe(&exit, "an injected failure of its disk"));
@@ -55,8 +64,18 @@ impl Cluster {
             self.restart(world, index);
             return None;
         }
-        let Kind::Server { restart: Some(delay) } = host.kind else { return Some(exit) };
-        let delay = delay.max(backoff);
+
+        let Kind::Server { restart } = host.kind else { return Some(exit) };
+        let delay = restart.unwrap_or(RESTART_DELAY).max(circumstances.backoff);
+        if restart.is_none() {
+            if !is_deliberate(&exit) || !self.is_start_disturbed(world, index, circumstances) {
+                return Some(exit);
+            }
+            self.excused_exits.push(describe(&exit, "a fault had disturbed its start"));
+            self.hosts[index].state = State::RestartAt(exit.time + delay);
+            return None;
+        }
+
         let restart = Restart {
             host: exit.node.clone(),
             started: host.started_at.since(Time::ZERO),
@@ -65,7 +84,7 @@ impl Cluster {
             code: exit.status.code(),
             description: Exit::of(&exit).summary(),
         };
-        let has_failed = restart.is_failed_start() && !is_after_fault;
+        let has_failed = restart.is_failed_start() && !circumstances.is_after_fault;
         host.failed_starts = if has_failed { host.failed_starts + 1 } else { 0 };
         if host.failed_starts >= MAX_FAILED_STARTS {
             self.restarts.retain(|earlier| earlier.host != exit.node);
@@ -115,8 +134,8 @@ impl Cluster {
 
     /// When the next restart is due.
     pub(crate) fn next_restart(&self) -> Option<Time> {
-        // This runs at every turn, and most runs have no restart.
-        self.restarts.first()?;
+        // This runs at every turn, and most runs have no servers.
+        self.real_servers.as_ref()?;
         self.hosts.iter().filter_map(restart_time).min()
     }
 
@@ -132,6 +151,11 @@ impl Cluster {
 
 fn restart_time(host: &Host) -> Option<Time> {
     if let State::RestartAt(due) = host.state { Some(due) } else { None }
+}
+
+/// Whether a program has given up, with an exit status or an abort, as opposed to a crash.
+fn is_deliberate(exit: &ExitReport) -> bool {
+    exit.status.signal().is_none_or(|signal| signal == SIGABRT) && !is_memory_fault(exit)
 }
 
 /// Shells and the JVM report a signal as a status.

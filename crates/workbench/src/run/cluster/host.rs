@@ -90,6 +90,10 @@ pub(super) struct Host {
     /// How many times it was started, and when last.
     pub(super) starts: u64,
     pub(super) started_at: Time,
+    /// From when its last restart counts as ready. `None` until its server has announced that.
+    pub(super) ready_at: Option<Time>,
+    /// Whether its last start has followed an exit of its own, and not a fault.
+    pub(super) is_retrying: bool,
     /// The process that a deploy has asked to exit.
     pub(super) terminated: Option<HostIndex>,
     /// How many starts in a row have failed at once.
@@ -138,6 +142,8 @@ impl Host {
             process: None,
             starts: 0,
             started_at: Time::ZERO,
+            ready_at: Some(Time::ZERO),
+            is_retrying: false,
             terminated: None,
             failed_starts: 0,
             initiator: None,

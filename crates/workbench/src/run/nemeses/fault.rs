@@ -111,6 +111,12 @@ impl Fault {
         !matches!(self, Self::Join(_) | Self::Leave(_) | Self::Run { .. }) && self.name() != "reset"
     }
 
+    /// Whether a request may fail or wait for as long as it is active. A deploy stays active for
+    /// its whole grace period, even if its hosts are back.
+    pub(super) fn may_fail_requests(&self) -> bool {
+        !matches!(self, Self::Deploy(_) | Self::Skew { .. } | Self::Duplicate { .. })
+    }
+
     /// Whether it is an operator command, which can't be healed.
     pub(super) fn is_command(&self) -> bool {
         matches!(self, Self::Run { .. })

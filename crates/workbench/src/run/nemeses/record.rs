@@ -33,6 +33,16 @@ impl Nemesis {
         of_outage.unwrap_or_default()
     }
 
+    /// The world's time at which the last fault that could make a request fail has ended.
+    /// [`Time::MAX`] while one is active.
+    pub(crate) fn disrupted_until(&self) -> Option<Time> {
+        let faults = self.record.iter().zip(&self.injected);
+        let disruptions = faults.filter(|(recorded, _)| recorded.fault.may_fail_requests());
+        disruptions
+            .map(|(recorded, it)| recorded.end.map_or(Time::MAX, |_| Time::ZERO + it.end))
+            .max()
+    }
+
     /// Ends the script at the time limit, and records what that leaves out.
     pub(crate) fn end_script(&mut self, now: Time) {
         for (id, _) in &self.active {

@@ -128,6 +128,22 @@ impl Servers {
                 && uptime >= after
         })
     }
+
+    /// How long a host needs after its `log` and `port`. `None` if it has no key `ready`.
+    pub(crate) fn settling_time(&self, index: usize) -> Option<Duration> {
+        let is_set = |it: &&Ready| it.log.is_some() || it.port.is_some() || !it.after.is_zero();
+        let conditions = self.definition.servers_on(index).map(|(.., settings)| &settings.ready);
+        conditions.filter(is_set).map(|ready| ready.after).max()
+    }
+
+    /// Whether the role of a host needs that of another, directly or through further roles.
+    pub(crate) fn needs(&self, index: usize, other: usize) -> bool {
+        let mut needed = self.definition.role_of(index).needs.iter();
+        needed.any(|&role| {
+            let hosts = &self.definition.roles[role].hosts;
+            hosts.contains(&other) || self.needs(hosts.start, other)
+        })
+    }
 }
 
 /// The servers of a role that are not ready yet.

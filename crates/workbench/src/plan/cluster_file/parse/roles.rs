@@ -11,7 +11,7 @@ use super::servers::{SERVER_KEYS, is_plain_name};
 use super::{Reader, TASK_TIMEOUT, integer};
 use crate::plan::cluster_file::TEST;
 use crate::plan::cluster_file::definition::{
-    Command, Faults, Role, SETUP, STATE, STATE_TIMEOUT, Server, Task,
+    Command, Faults, RESTART_DELAY, Role, SETUP, STATE, STATE_TIMEOUT, Server, Task,
 };
 use crate::plan::cluster_file::template::find_role;
 use crate::plan::document::{Item, Key, Mistake, entries};
@@ -24,8 +24,6 @@ const ROLE_KEYS: [&str; 9] =
 const RESERVED_NAMES: [&str; 6] = [TEST, SETUP, "localhost", "all", "others", "nobody"];
 /// The test needs an address too.
 const MAX_NODES: usize = MAX_TCP_NODES - 1;
-/// The delay of `restart = true`.
-const RESTART_DELAY: Duration = Duration::from_secs(1);
 
 impl Reader<'_> {
     /// The role of all nodes in a file without roles, from the tables `[server.NAME]`.
