@@ -107,6 +107,36 @@ fn the_states_of_the_guide_tell_a_harmless_retry_from_a_doubled_write() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
+fn the_state_of_postgresql_prints_any_database_and_any_json() {
+    const SCHEMA: &str = r#"
+        create table docs as select '{"a": "\u0000"}'::json as body;
+        create database "a=b 'c'";
+        \c postgres:///a%3Db%20%27c%27
+        create table items as select 1 as n;"#;
+    if !has_virtual_time() || !is_installed("initdb", "--version") {
+        return;
+    }
+    let sandbox = Sandbox::new();
+    sandbox.write("schema.sql", SCHEMA);
+    let host = listing("PostgreSQL").replace("\nstate = ", "\noperator.state = ");
+    let setup = "env PGHOST=db PGUSER=app psql -v ON_ERROR_STOP=1 -f {here}/schema.sql";
+    let test = format!("[test]\nsetup = '{setup}'\nrun = 'psql -h db -U app -c select'");
+    sandbox.write("db.toml", format!("version = 4{host}{test}"));
+    sandbox.write("faults.txt", "at 0s run state on db");
+    sandbox
+        .glomers(
+            "test db.toml --nemesis-script faults.txt --time-limit 1 --rate 1 --recovery-time 0",
+        )
+        .expect_code(0);
+
+    let log = sandbox.read("node-logs/db.log");
+    for record in [r#"app|docs|{"body": {"a": "\u001a"}}"#, r#"a=b 'c'|items|{"n": 1}"#] {
+        assert!(log.contains(record), "{log}");
+    }
+}
+
+#[test]
 #[ignore = "needs Redis, Go and Python"]
 fn the_runners_of_the_guide_run_one_case_for_a_fault() {
     const PYTHON: &str = "import socket\ndef test_idle(): pass\ndef test_ping():
