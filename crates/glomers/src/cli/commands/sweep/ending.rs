@@ -176,9 +176,10 @@ impl<'a> Ending<'a> {
         findings::details(self.sweep).find(|it| it.seed == finding.example)
     }
 
+    /// The run of a finding's example. A row may also link to that of a later seed.
     fn run(&self, finding: &Finding<'_>) -> Option<&Report> {
         let name = finding.run?;
-        self.stored.iter().find(|run| run.directory.ends_with(name))
+        self.stored.iter().find(|run| run.directory.ends_with(name) && run.seed == finding.example)
     }
 
     /// Untrusted text after a label, in at most `lines` lines.

@@ -119,6 +119,12 @@ impl Examples {
         }
     }
 
+    /// The runs that were stored when they were found.
+    pub(super) fn into_stored(mut self) -> BTreeMap<u64, Example> {
+        self.runs.retain(|_, run| run.is_stored());
+        self.runs
+    }
+
     /// Passes the best examples to `store_runs`, and then deletes the runs that they replace. An
     /// interrupted sweep keeps its stored runs instead.
     pub(super) fn finish(

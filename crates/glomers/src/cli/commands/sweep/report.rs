@@ -5,6 +5,7 @@ use glomers_workbench::internal::Roster;
 use glomers_workbench::plan::Plan;
 use glomers_workbench::search::sweep::Results;
 
+use super::examples::Example;
 use super::run::{Swept, Test};
 use super::summary::Summary;
 use super::{SweepArguments, budget};
@@ -48,13 +49,14 @@ impl SweepArguments {
         summary.store = (self.out.is_none() && !grids.is_empty()).then(|| settings.store.clone());
         summary.add_seeds(&report, grids, Some(&settings.argv));
         summary.print_details(self.format)?;
+        let store = |example: Example| example.store(settings, acceptance);
         if self.out.is_none() {
             store_error.map_or(Ok(()), Err)?;
-            examples.finish(&settings.store, |runs| {
-                summary.store_runs(runs, |it| it.store(settings, acceptance), self.format)
-            })?;
+            examples
+                .finish(&settings.store, |runs| summary.store_runs(runs, store, self.format))?;
         } else {
             summary.link_stored_runs(&examples);
+            summary.store_runs(examples.into_stored(), store, self.format)?;
         }
         match &plan.cluster {
             Some(_) if self.shard.is_some() => summary.withhold_rows(&settings.store),
