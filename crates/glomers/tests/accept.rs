@@ -1,10 +1,11 @@
 //! `glomers accept` takes the rows that the user has read, and later reports leave out only those.
 
 use std::fs;
+use std::path::Path;
 
 use serde_json::Value;
 
-use crate::support::{Ended, Sandbox, has_virtual_time};
+use crate::support::{Ended, Sandbox, has_virtual_time, workbench_program};
 use crate::test_cases::{API, bank, build, sweep};
 
 fn rows(ended: &Ended) -> Vec<Value> {
@@ -42,6 +43,31 @@ fn finished_results_are_filtered_and_stay_complete() {
 
     sweep(&sandbox, 2, "--out results --shard 1/2").expect_code(0);
     sandbox.glomers("accept 1").expect_code(254).expect_noted(&["merge its shards"]);
+}
+
+#[test]
+fn a_sweep_with_a_file_of_results_offers_the_run_that_it_has_stored() {
+    let Some(sandbox) = bank("apologizes", "deposit", API) else { return };
+    let first = sweep(&sandbox, 1, "--out results");
+    first.expect_code(2).expect_said(&["why store/"]);
+    assert!(!first.stdout.contains("To replay and store"), "{}", first.stdout);
+
+    // This one only reads the result, so it has no run to offer.
+    sweep(&sandbox, 1, "--out results").expect_code(2).expect_said(&["To replay and store"]);
+}
+
+#[test]
+fn a_full_disk_leaves_the_accepted_file_as_it_was() {
+    let Some(sandbox) = bank("apologizes", "deposit", API) else { return };
+    let before = "# A comment that fills the file.\n".repeat(100);
+    sandbox.write("bank.accepted.toml", &before);
+    sweep(&sandbox, 1, "").expect_code(2);
+
+    sandbox.write("limited", "trap '' XFSZ; ulimit -f 1; exec \"$@\"");
+    let line = format!("limited {} accept 1", workbench_program().display());
+    let ended = sandbox.run(&mut sandbox.workbench(Path::new("sh"), line));
+    ended.expect_code(254).expect_noted(&["can't write bank.accepted.toml"]);
+    assert_eq!(read(&sandbox, "bank.accepted.toml"), before);
 }
 
 #[test]

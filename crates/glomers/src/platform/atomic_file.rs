@@ -3,7 +3,10 @@
 
 use std::fs::{self, File};
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
+
+/// The number of links that Linux follows in one path.
+const MAX_LINKS: usize = 40;
 
 /// Writes `contents` atomically to a path that the user has chosen. See [`write_with`].
 pub(crate) fn write(path: &Path, contents: impl AsRef<[u8]>) -> io::Result<()> {
@@ -23,24 +26,45 @@ pub(crate) fn store_directory(path: &Path) -> io::Result<()> {
     fs::create_dir_all(path)
 }
 
-/// Lets `fill` write the file at `path` atomically.
+/// Lets `fill` write the file at `path` atomically. The file keeps its permissions. A symbolic link
+/// stays, and the file that it leads to is replaced.
 ///
-/// A symbolic link, a pipe or a device, such as `/dev/stdout`, is written through instead, because
-/// a rename would destroy it.
+/// A pipe, a device or a descriptor, such as `/dev/stdout`, is written through instead, because a
+/// rename would destroy it.
 pub(crate) fn write_with(
     path: &Path,
     fill: &mut dyn FnMut(&mut File) -> io::Result<()>,
 ) -> io::Result<()> {
-    match fs::symlink_metadata(path) {
-        Ok(existing) if !existing.is_file() => fill(&mut File::create(path)?),
+    let Some(target) = replaceable_target(path) else { return fill(&mut File::create(path)?) };
+    replace(&target, &mut |file| {
         #[cfg(unix)]
-        Ok(existing) => replace(path, &mut |file| {
+        if let Ok(existing) = fs::metadata(&target) {
             // Some file systems have no permissions.
             let _ = file.set_permissions(existing.permissions());
-            fill(file)
-        }),
-        _ => replace(path, fill),
+        }
+        fill(file)
+    })
+}
+
+/// The end of the links at `path`, if that is a regular file or does not exist.
+fn replaceable_target(path: &Path) -> Option<PathBuf> {
+    let mut path = path.to_owned();
+    for _ in 0..MAX_LINKS {
+        if is_descriptor(&path) {
+            return None;
+        }
+        match fs::symlink_metadata(&path) {
+            Ok(link) if link.is_symlink() => path = path.parent()?.join(path.read_link().ok()?),
+            Ok(other) if !other.is_file() => return None,
+            _ => return Some(path),
+        }
     }
+    None
+}
+
+/// Whether a path stands for an open descriptor, whose owner would not see a new file.
+fn is_descriptor(path: &Path) -> bool {
+    path.starts_with("/dev/fd") || path.starts_with("/proc")
 }
 
 /// Like [`write_with`], but never follows a link at `path`. For files in the store, where a node
@@ -59,6 +83,8 @@ pub(crate) fn replace(
 
 #[cfg(test)]
 mod tests {
+    use std::io::Seek;
+    use std::os::fd::AsRawFd;
     use std::os::unix::fs::{PermissionsExt, symlink};
 
     use super::*;
@@ -66,9 +92,10 @@ mod tests {
     #[test]
     fn a_failed_write_leaves_the_old_contents_or_no_file() {
         let scratch = tempfile::tempdir().expect("a scratch directory");
-        let [old, new] = ["old", "new"].map(|name| scratch.path().join(name));
+        let [old, new, link] = ["old", "new", "link"].map(|name| scratch.path().join(name));
         write(&old, "before").expect("writable");
-        for path in [&old, &new] {
+        symlink("old", &link).expect("writable");
+        for path in [&old, &new, &link] {
             let result = write_with(path, &mut |file| {
                 file.write_all(b"half")?;
                 Err(io::ErrorKind::StorageFull.into())
@@ -76,7 +103,7 @@ mod tests {
             assert_eq!(result.map_err(|error| error.kind()), Err(io::ErrorKind::StorageFull));
         }
         assert_eq!(fs::read(&old).expect("readable"), b"before");
-        assert_eq!(fs::read_dir(scratch.path()).expect("readable").count(), 1);
+        assert_eq!(fs::read_dir(scratch.path()).expect("readable").count(), 2);
     }
 
     #[test]
@@ -89,8 +116,30 @@ mod tests {
         assert_eq!(fs::metadata(&file).expect("it exists").permissions().mode() & 0o777, 0o640);
         symlink(&file, &link).expect("writable");
         write(&link, "three").expect("writable");
+        assert!(link.is_symlink());
+        assert_eq!(fs::metadata(&file).expect("it exists").permissions().mode() & 0o777, 0o640);
         replace(&link, &mut |file| file.write_all(b"four")).expect("writable");
         assert_eq!(fs::read(&file).expect("readable"), b"three");
         assert_eq!(fs::read(&link).expect("readable"), b"four");
+    }
+
+    #[test]
+    fn a_link_may_lead_to_a_new_file_but_not_to_itself() {
+        let scratch = tempfile::tempdir().expect("a scratch directory");
+        let [link, cycle] = ["link", "cycle"].map(|name| scratch.path().join(name));
+        symlink("new", &link).expect("writable");
+        write(&link, "one").expect("writable");
+        assert_eq!(fs::read(scratch.path().join("new")).expect("readable"), b"one");
+
+        symlink("cycle", &cycle).expect("writable");
+        assert!(write(&cycle, "two").is_err());
+    }
+
+    #[test]
+    fn the_owner_of_a_descriptor_sees_what_is_written_to_it() {
+        let mut open = tempfile::NamedTempFile::new().expect("a scratch file");
+        write(Path::new(&format!("/dev/fd/{}", open.as_raw_fd())), "one").expect("writable");
+        open.rewind().expect("it is a file");
+        assert_eq!(io::read_to_string(open).expect("readable"), "one");
     }
 }

@@ -1,7 +1,5 @@
 //! `glomers accept`: declares rows of the latest sweep harmless.
 
-use std::fs;
-
 use clap::Args;
 use glomers_protocol::text::escape;
 use glomers_workbench::internal::{Accepted, CaseRow, CaseVerdict};
@@ -11,6 +9,7 @@ use crate::cli::cluster::{accepted_path, read_accepted};
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
+use crate::platform::atomic_file;
 use crate::store::rows::LatestRows;
 use crate::text::shell;
 
@@ -49,7 +48,7 @@ impl AcceptArguments {
         } else {
             let path = accepted_path(&latest.cluster);
             let (shown, header) = (shell::path(&path), if old.is_empty() { HEADER } else { "" });
-            fs::write(&path, [&old, header, &added].concat())
+            atomic_file::write(&path, [&old, header, &added].concat())
                 .map_err(|error| refusal(&format!("can't write {shown}: {error}.")))?;
             output::print(&format!("{report}\nAdded to {}:\n\n", escape(&shown)))?;
             output::print_document([header, &added].concat().trim_start())?;
