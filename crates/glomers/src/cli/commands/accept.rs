@@ -1,7 +1,6 @@
 //! `glomers accept`: declares rows of the latest sweep harmless.
 
 use std::collections::BTreeSet;
-use std::fs;
 
 use clap::Args;
 use glomers_protocol::text::{escape, list};
@@ -12,6 +11,7 @@ use crate::cli::cluster::{accepted_path, read_accepted};
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
+use crate::platform::atomic_file;
 use crate::store::rows::LatestRows;
 use crate::text::shell;
 
@@ -62,7 +62,7 @@ impl AcceptArguments {
         } else {
             let path = accepted_path(&latest.cluster);
             let (shown, header) = (shell::path(&path), if old.is_empty() { HEADER } else { "" });
-            fs::write(&path, [&old, header, &added].concat())
+            atomic_file::write(&path, [&old, header, &added].concat())
                 .map_err(|error| refusal(&format!("can't write {shown}: {error}.")))?;
             output::print(&format!("{report}\nAdded to {}:\n\n", escape(&shown)))?;
             output::print_document([header, &added].concat().trim_start())?;
