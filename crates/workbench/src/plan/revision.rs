@@ -111,6 +111,9 @@ impl Behavior {
     /// The launcher of every server listens for a clean stop, so that a run with a deploy equals
     /// the run without it until then.
     pub(crate) const ALWAYS_STOPPABLE: Self = Self::since(8);
+    /// A known protocol decides where its requests and replies end, and which replies are errors.
+    /// Before, each write of a client was a request, and the server's next write was its reply.
+    pub(crate) const FRAMED_REQUESTS: Self = Self::since(8);
 
     const fn since(revision: u32) -> Self {
         assert!(revision <= LATEST, "new plans must have every behavior");

@@ -1,10 +1,12 @@
 //! The requests in the traffic between hosts, in any protocol.
 //!
-//! A request is a datagram, or a write by the side that opened a connection. Its reply is the next
-//! write by the other side. Sweeps tell requests apart by their [`name`], for which the `decoder`
-//! may need earlier traffic. Scripts may also use the [`FirstWords`] of a write.
+//! The `framing` of a known protocol decides where requests and replies end. Otherwise a request is
+//! a datagram or a write by the side that opened a connection, and its reply is the next write by
+//! the other side. Sweeps tell requests apart by their [`name`], for which the `decoder` may need
+//! earlier traffic. Scripts may also use the [`FirstWords`] of a write.
 
 mod decoder;
+pub(super) mod framing;
 mod log;
 pub(crate) mod name;
 mod retries;
@@ -16,10 +18,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
-use glomers_world::World;
 use glomers_world::internal::{Payload, Secrets, surroundings};
+use glomers_world::{Side, World};
 
 pub(crate) use self::decoder::{Content, Decoder};
+use self::decoder::{Decoded, Request};
+use self::framing::{RequestId, Step};
 pub(crate) use self::log::Exchange;
 pub(super) use self::log::RequestLog;
 pub(crate) use self::retries::{RETRY_WINDOW, Retries};
@@ -51,6 +55,8 @@ pub(crate) struct Entry {
     /// It ends before any credential, so reports may have it.
     pub(crate) name: String,
     pub(crate) content: Content,
+    /// Which request of its connection it is or answers, if that connection is framed.
+    id: Option<RequestId>,
     first_words: FirstWords,
 }
 
@@ -76,6 +82,11 @@ impl Entry {
     /// The host that has sent this request or reply.
     pub(crate) fn sender(&self) -> &NodeId {
         if self.is_reply { &self.dest } else { &self.src }
+    }
+
+    /// What a request shares with its reply. Without framing, it is the same for a connection.
+    pub(crate) fn exchange_key(&self) -> (Option<u64>, Option<u64>) {
+        (self.connection, self.id)
     }
 
     /// Whether its name begins with these words.
@@ -114,10 +125,9 @@ impl FirstWords {
 
 /// Reports each request and reply from now on, when it is sent. `decoder` has read earlier ones.
 pub(super) fn watch(world: &mut World, decoder: &Decoder, mut see: impl FnMut(&Entry) + 'static) {
-    let (start, secrets) = (world.now(), surroundings(world).secrets.clone());
-    let mut tracker = Tracker { decoder: decoder.clone(), secrets, latest: BTreeMap::new() };
+    let (start, mut tracker) = (world.now(), Tracker::new(world, decoder));
     world.watch_payloads(move |payload| {
-        tracker.read(payload.time.since(start), payload).iter().for_each(&mut see);
+        tracker.read(payload.time.since(start), payload).entries.iter().for_each(&mut see);
     });
 }
 
@@ -128,33 +138,70 @@ pub(crate) struct Tracker {
     secrets: Secrets,
     /// The last entry of each connection.
     latest: BTreeMap<u64, Entry>,
+    /// The framed requests whose replies have not begun, by their connection and their id.
+    unanswered: BTreeMap<(u64, RequestId), Entry>,
+}
+
+/// What a write does.
+pub(crate) struct Reading {
+    /// The requests that it begins, or the replies whose status it decides.
+    pub(crate) entries: Vec<Entry>,
+    /// `None` if its connection is not framed.
+    steps: Option<Vec<Step>>,
 }
 
 impl Tracker {
+    fn new(world: &mut World, decoder: &Decoder) -> Self {
+        let secrets = surroundings(world).secrets.clone();
+        Self { decoder: decoder.clone(), secrets, ..Self::default() }
+    }
+
     /// The last request on a connection, or its reply.
     pub(crate) fn latest(&self, connection: u64) -> Option<&Entry> {
         self.latest.get(&connection)
     }
 
-    /// `None` if the write only continues a request or a reply.
-    pub(crate) fn read(&mut self, at: Duration, payload: &Payload<'_>) -> Option<Entry> {
-        let (connection, data) = (payload.connection.map(|(number, _)| number), payload.data);
-        let mut last = connection.and_then(|number| self.latest.get_mut(&number));
-        let Some((name, content)) = self.decoder.read(payload, &self.secrets) else {
-            let request = last.filter(|last| !last.is_reply)?;
-            (request.at, request.is_reply) = (at, true);
-            request.content.is_preparation |= decoder::is_unknown_script(data);
-            return Some(request.clone());
-        };
+    pub(crate) fn read(&mut self, at: Duration, payload: &Payload<'_>) -> Reading {
+        let Decoded { requests, steps } = self.decoder.read(payload, &self.secrets);
+        let mut entries = Vec::new();
+        for request in requests {
+            entries.extend(self.add_request(at, payload, request));
+        }
+
+        if let Some((number, Side::Acceptor)) = payload.connection {
+            for request in self.take_answered(number, steps.as_deref()) {
+                let mut reply = Entry { at, is_reply: true, ..request };
+                reply.content.is_preparation |= decoder::is_unknown_script(payload.data);
+                self.latest.insert(number, reply.clone());
+                entries.push(reply);
+            }
+        }
+        Reading { entries, steps }
+    }
+
+    /// `None` if it only continues the last request.
+    fn add_request(
+        &mut self,
+        at: Duration,
+        payload: &Payload<'_>,
+        Request { id, name, content, data }: Request<'_>,
+    ) -> Option<Entry> {
+        let connection = payload.connection.map(|(number, _)| number);
+        let last = connection.and_then(|number| self.latest.get(&number));
+
         // The body of a request may have a write of its own. In TLS, the first write may be the end
         // of the handshake, which is the same for all requests.
-        if let Some(head) = last.take_if(|it| it.at == at && !it.is_reply && !is_encrypted(data)) {
-            return (head.content.is_preparation && !content.is_preparation).then(|| {
-                (head.name, head.content) = (name, content);
-                // The first write has already been counted under its first words.
-                Entry { first_words: FirstWords::default(), ..head.clone() }
-            });
+        let is_head = |last: &&Entry| last.at == at && last.id == id && !last.is_reply;
+        if let Some(head) = last.filter(is_head).filter(|_| !is_encrypted(&data)) {
+            if !head.content.is_preparation || content.is_preparation {
+                return None;
+            }
+            let request = Entry { name, content, ..head.clone() };
+            self.remember(&request);
+            // The first write has already been counted under its first words.
+            return Some(Entry { first_words: FirstWords::default(), ..request });
         }
+
         let request = Entry {
             at,
             kind: if connection.is_some() { PointKind::Request } else { PointKind::Datagram },
@@ -164,13 +211,39 @@ impl Tracker {
             connection,
             name,
             content,
-            first_words: FirstWords::of(data, last.as_deref(), &self.secrets),
+            id,
+            first_words: FirstWords::of(&data, last, &self.secrets),
         };
-        self.latest.extend(connection.map(|number| (number, request.clone())));
+        self.remember(&request);
+        Some(request)
+    }
+
+    fn remember(&mut self, request: &Entry) {
+        let Some(number) = request.connection else { return };
+        self.latest.insert(number, request.clone());
         if self.latest.len() > MAX_ENTRIES {
             self.latest.pop_first();
         }
-        Some(request)
+
+        let Some(id) = request.id else { return };
+        self.unanswered.insert((number, id), request.clone());
+        if self.unanswered.len() > MAX_ENTRIES {
+            self.unanswered.pop_first();
+        }
+    }
+
+    /// The requests whose replies begin with a write of the server that has these steps.
+    fn take_answered(&mut self, number: u64, steps: Option<&[Step]>) -> Vec<Entry> {
+        let Some(steps) = steps else {
+            return Vec::from_iter(self.latest(number).filter(|last| !last.is_reply).cloned());
+        };
+        let mut answered = Vec::new();
+        for step in steps {
+            if let Step::Reply(part) = step {
+                answered.extend(self.unanswered.remove(&(number, part.id)));
+            }
+        }
+        answered
     }
 }
 

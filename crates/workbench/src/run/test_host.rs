@@ -36,7 +36,7 @@ pub(crate) use self::traffic::TEARDOWN;
 use crate::plan::cluster_file::definition::TestOptions;
 use crate::plan::service::TestRule;
 use crate::plan::suite::{SuiteEnd, SuiteReport};
-use crate::plan::{Kind, Plan};
+use crate::plan::{Behavior, Kind, Plan};
 use crate::workloads::test_program::CLOSED_PORT;
 use crate::workloads::test_program::completion::{Requests, failures_entry};
 
@@ -90,6 +90,7 @@ impl TestHost {
             record: TestRecord::default(),
         };
         host.contact.borrow_mut().has_cases = plan.has_cases();
+        host.contact.borrow_mut().is_framing = plan.has(Behavior::FRAMED_REQUESTS);
         let (reports, mut in_flight) = (Rc::clone(&host.reports), BTreeMap::new());
         world.watch(move |message| match message.end {
             _ if *message.src != name => {}

@@ -238,9 +238,9 @@ fn enclosing_requests(entries: &[Entry]) -> Vec<Option<&Entry>> {
             let mut served = open.values().copied().filter(|reply| reply.dest == entry.src);
             enclosing[index] = served.next().filter(|first| served.all(|it| it.name == first.name));
         } else if entry.is_reply {
-            open.insert(entry.connection, entry);
+            open.insert(entry.exchange_key(), entry);
         } else if !is_sync(entry) {
-            open.remove(&entry.connection);
+            open.remove(&entry.exchange_key());
         }
     }
     enclosing
@@ -273,10 +273,10 @@ fn is_sync(entry: &Entry) -> bool {
 }
 
 fn ends_exchange(request: &Entry, later: &Entry) -> bool {
-    !is_sync(later) && later.connection == request.connection
+    !is_sync(later) && later.exchange_key() == request.exchange_key()
 }
 
-/// The entries after a request, up to and including the next one on its connection.
+/// The entries after a request, up to and including its reply, or the request that takes its place.
 fn exchange(entries: &[Entry], index: usize) -> &[Entry] {
     const MAX_LENGTH: usize = 200;
     let (request, later) = (&entries[index], &entries[index + 1..]);

@@ -1,13 +1,14 @@
 //! Names the requests whose first words don't say what they do. A prepared statement or a script is
 //! executed by a number or a hash, and its text was sent earlier, possibly during startup.
 //!
-//! Only the framing of PostgreSQL, MySQL and Redis is decoded. SQL and Lua are not parsed.
+//! Only the commands of PostgreSQL, MySQL and Redis are decoded. SQL and Lua are not parsed.
 
 mod command;
 mod mysql;
 mod postgres;
 mod redis;
 
+use std::borrow::Cow;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -15,9 +16,11 @@ use std::rc::Rc;
 use glomers_world::internal::{Payload, Secrets, surroundings};
 use glomers_world::{Side, World};
 
-use self::command::{Command, FrameError, Output, hash};
+use self::command::{Command, Output, hash};
 pub(super) use self::redis::is_unknown_script;
+use super::framing::{FrameError, Framer, RequestId, Step};
 use super::{MAX_ENTRIES, name};
+use crate::plan::{Behavior, Plan};
 
 /// The limit for the incomplete messages of all connections together.
 const MAX_BUFFERED_BYTES: usize = 16 << 20;
@@ -26,12 +29,12 @@ const MAX_HANDSHAKE_REQUESTS: usize = 12;
 /// The name of a write that executes nothing.
 const PREPARATION: &str = "preparation";
 
-/// What the earlier traffic says about a write of a client.
+/// What the earlier traffic says about a request.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Content {
     /// A hash of the request with its values, which a retry on another connection has too.
     pub(crate) fingerprint: u64,
-    /// How many earlier writes on its connection have executed something.
+    /// How many earlier requests on its connection have executed something.
     pub(crate) position: usize,
     /// Whether it executes nothing: it prepares or closes a statement, or is only the beginning of
     /// a request. The reply to the hash of an unknown script has this flag too.
@@ -43,9 +46,26 @@ pub(crate) struct Content {
     pub(crate) is_recurring: bool,
 }
 
-/// The state of all connections between hosts.
+/// What a write or a datagram has in it.
+#[derive(Default)]
+pub(super) struct Decoded<'a> {
+    pub(super) requests: Vec<Request<'a>>,
+    /// `None` if its connection is not framed.
+    pub(super) steps: Option<Vec<Step>>,
+}
+
+pub(super) struct Request<'a> {
+    pub(super) id: Option<RequestId>,
+    pub(super) name: String,
+    pub(super) content: Content,
+    /// The write, or in HTTP the head of the request.
+    pub(super) data: Cow<'a, [u8]>,
+}
+
+/// The state of all connections between hosts. The default one frames none of them.
 #[derive(Clone, Default)]
 pub(crate) struct Decoder {
+    is_framing: bool,
     connections: BTreeMap<u64, Stream>,
     buffered_bytes: usize,
     scripts: redis::Scripts,
@@ -53,7 +73,7 @@ pub(crate) struct Decoder {
     seen: BTreeSet<u64>,
 }
 
-/// What a client has sent on one connection.
+/// One connection.
 #[derive(Clone, Default)]
 struct Stream {
     requests: usize,
@@ -61,6 +81,7 @@ struct Stream {
     session: Option<Session>,
     /// The beginning of the next message.
     buffer: Vec<u8>,
+    framer: Framer,
 }
 
 #[derive(Clone)]
@@ -71,9 +92,13 @@ enum Session {
 }
 
 impl Decoder {
+    pub(super) fn new(is_framing: bool) -> Self {
+        Self { is_framing, ..Self::default() }
+    }
+
     /// A decoder that reads all traffic from now on, until it is dropped.
-    pub(in crate::run) fn follow(world: &mut World) -> Rc<RefCell<Self>> {
-        let decoder = Rc::<RefCell<Self>>::default();
+    pub(in crate::run) fn follow(plan: &Plan, world: &mut World) -> Rc<RefCell<Self>> {
+        let decoder = Rc::new(RefCell::new(Self::new(plan.has(Behavior::FRAMED_REQUESTS))));
         let (weak, secrets) = (Rc::downgrade(&decoder), surroundings(world).secrets.clone());
         world.watch_payloads(move |payload| {
             if let Some(decoder) = weak.upgrade() {
@@ -83,15 +108,66 @@ impl Decoder {
         decoder
     }
 
-    /// Reads the next write or datagram. Returns its name and content, unless it is a reply.
-    pub(super) fn read(
+    /// Reads the next write or datagram.
+    pub(super) fn read<'a>(&mut self, payload: &Payload<'a>, secrets: &Secrets) -> Decoded<'a> {
+        // A web page has no sockets, and the protocols would add to its download.
+        if cfg!(target_family = "wasm") {
+            return Decoded::default();
+        }
+
+        let steps = self.frame(payload);
+        let mut requests = Vec::new();
+        match steps.as_deref() {
+            Some(&[Step::Commands(id)]) => {
+                requests.extend(self.read_write(Some(id), payload, secrets));
+            }
+            // HTTP may have any number of requests in a write.
+            Some(steps) if matches!(payload.connection, Some((_, Side::Initiator))) => {
+                for step in steps {
+                    let Step::Head { id, head, digest: fingerprint } = step else { continue };
+                    let (position, is_recurring) = self.record(payload, *fingerprint);
+                    let content = Content {
+                        fingerprint: *fingerprint,
+                        position,
+                        is_recurring,
+                        ..Content::default()
+                    };
+                    let name = name::of(head, secrets);
+                    requests.push(Request {
+                        id: Some(*id),
+                        name,
+                        content,
+                        data: head.clone().into(),
+                    });
+                }
+            }
+            _ => requests.extend(self.read_write(None, payload, secrets)),
+        }
+        Decoded { requests, steps }
+    }
+
+    fn frame(&mut self, payload: &Payload<'_>) -> Option<Vec<Step>> {
+        let (number, from) = payload.connection.filter(|_| self.is_framing)?;
+        self.limit_connections();
+        let framer = &mut self.connections.entry(number).or_default().framer;
+        self.buffered_bytes -= framer.held_bytes();
+        let steps = framer.read(payload.time, from, payload.data);
+        if self.buffered_bytes + framer.held_bytes() > MAX_BUFFERED_BYTES {
+            framer.give_up();
+        }
+        self.buffered_bytes += framer.held_bytes();
+        steps
+    }
+
+    /// Reads a whole write or datagram as one request, unless it is from a server.
+    fn read_write<'a>(
         &mut self,
-        payload: &Payload<'_>,
+        id: Option<RequestId>,
+        payload: &Payload<'a>,
         secrets: &Secrets,
-    ) -> Option<(String, Content)> {
+    ) -> Option<Request<'a>> {
+        let data = Cow::Borrowed(payload.data);
         let commands = match payload.connection {
-            // A web page has no sockets, and the protocols would add to its download.
-            _ if cfg!(target_family = "wasm") => return None,
             Some((number, Side::Acceptor)) => {
                 self.limit_connections();
                 self.connections.entry(number).or_default().read_reply(payload.data);
@@ -104,17 +180,16 @@ impl Decoder {
             Some([]) => {
                 let fingerprint = hash(payload.data);
                 let content = Content { fingerprint, is_preparation: true, ..Content::default() };
-                return Some((PREPARATION.to_owned(), content));
+                return Some(Request { id, name: PREPARATION.to_owned(), content, data });
             }
             Some(commands) => (command::list(commands), command::fingerprint(commands)),
             None => (name::of(payload.data, secrets), hash(without_headers(payload.data))),
         };
         let is_indirect = commands.iter().flatten().any(|command| command.is_indirect);
         let (position, is_recurring) = self.record(payload, fingerprint);
-        Some((
-            name,
-            Content { fingerprint, position, is_preparation: false, is_indirect, is_recurring },
-        ))
+        let content =
+            Content { fingerprint, position, is_preparation: false, is_indirect, is_recurring };
+        Some(Request { id, name, content, data })
     }
 
     /// The commands that a write executes, if its protocol is known.
@@ -136,7 +211,7 @@ impl Decoder {
         if self.connections.len() > MAX_ENTRIES
             && let Some((_, oldest)) = self.connections.pop_first()
         {
-            self.buffered_bytes -= oldest.buffer.len();
+            self.buffered_bytes -= oldest.buffer.len() + oldest.framer.held_bytes();
         }
     }
 

@@ -9,11 +9,14 @@ use std::time::Duration;
 use glomers_node::Time;
 use glomers_protocol::NodeId;
 use glomers_world::internal::Payload;
-use glomers_world::{ConnectionEvent, Side, World};
+use glomers_world::{ConnectionEvent, ResetCause, Side, World};
 use rustc_hash::FxBuildHasher;
 
+use super::framing::{ReplyPart, Step};
 use super::status::Status;
-use super::{Content, Decoder, Entry, FirstWords, MAX_ENTRIES, MIN_WAIT, complete_names, watch};
+use super::{
+    Content, Decoder, Entry, FirstWords, MAX_ENTRIES, MIN_WAIT, Reading, Tracker, complete_names,
+};
 use crate::plan::service::PointKind;
 
 /// A request that has waited for longer than this, as a blocking read does, has not caused a sync.
@@ -26,16 +29,17 @@ pub(crate) struct Exchange {
     /// Its fingerprint, including a body that has a write of its own.
     pub(crate) digest: u64,
     pub(crate) arrived_at: Option<Duration>,
-    /// When its receiver began the last sync before the reply. Such a request is a *commit*.
+    /// When its receiver began the last sync before the reply ended. Such a request is a *commit*.
     pub(crate) synced_at: Option<Duration>,
     pub(crate) reply: Option<Reply>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Reply {
+    /// When its end was sent, or its status if it has no end.
     pub(crate) sent_at: Duration,
     pub(crate) status: Status,
-    /// Whether it has arrived before the request's sender closed the connection.
+    /// Whether its status has arrived before the request's sender closed the connection.
     pub(crate) is_received: bool,
 }
 
@@ -50,8 +54,9 @@ struct State {
     entries: Vec<Entry>,
     exchanges: Vec<Exchange>,
     links: BTreeMap<u64, Link>,
-    /// The exchanges on which their receivers may be working, in the order of their arrival.
-    in_progress: Vec<usize>,
+    /// The exchanges on which their receivers may be working, each with the time at which its last
+    /// part arrived, and in that order.
+    in_progress: Vec<(usize, Duration)>,
     /// The exchanges whose sync may have been that of another one.
     sharing: BTreeSet<usize>,
     is_stopped: bool,
@@ -60,11 +65,30 @@ struct State {
 /// One connection.
 #[derive(Default)]
 struct Link {
-    /// The exchanges whose replies have not arrived, each with the offset of its first byte.
-    open: Vec<(usize, usize)>,
-    sent_bytes: usize,
-    arrived_bytes: usize,
+    /// The exchanges whose replies have not fully arrived.
+    open: Vec<Open>,
+    requests: Progress,
+    replies: Progress,
     is_closed_by_sender: bool,
+}
+
+/// The bytes of one direction.
+#[derive(Default)]
+struct Progress {
+    sent: usize,
+    arrived: usize,
+}
+
+/// An exchange in progress. Offsets count the bytes of their direction.
+struct Open {
+    index: usize,
+    /// Where the request begins.
+    start: usize,
+    /// Where its next part begins, while that is in flight.
+    in_flight: Option<usize>,
+    /// Where the status of its reply has been sent, and where that reply ends.
+    status_end: Option<usize>,
+    reply_end: Option<usize>,
 }
 
 impl Exchange {
@@ -77,11 +101,11 @@ impl Exchange {
 impl RequestLog {
     pub(in crate::run) fn start(world: &mut World, decoder: &Decoder) -> Self {
         let (state, start) = (Rc::<RefCell<State>>::default(), world.now());
-        let [of_entries, of_payloads, of_connections] = [&state; 3].map(Rc::clone);
-        watch(world, decoder, move |entry| of_entries.borrow_mut().add(entry));
-        // This follows the entry of the same payload.
+        let [of_payloads, of_connections] = [&state; 2].map(Rc::clone);
+        let mut tracker = Tracker::new(world, decoder);
         world.watch_payloads(move |payload| {
-            of_payloads.borrow_mut().observe_write(payload.time.since(start), payload);
+            let now = payload.time.since(start);
+            of_payloads.borrow_mut().observe_write(now, payload, &tracker.read(now, payload));
         });
         world.watch_connections(move |now, connection, event| {
             of_connections.borrow_mut().observe(now.since(start), connection.number, *event);
@@ -120,33 +144,46 @@ impl State {
         let is_request = entry.kind == PointKind::Request && !entry.is_reply;
         let Some(number) = entry.connection.filter(|_| is_request) else { return };
         let link = self.links.entry(number).or_default();
-        link.open.push((self.exchanges.len(), link.sent_bytes));
+        let start = link.requests.sent;
+        link.open.push(Open {
+            index: self.exchanges.len(),
+            start,
+            in_flight: Some(start),
+            status_end: None,
+            reply_end: None,
+        });
         let (request, digest) = (entry.clone(), entry.content.fingerprint);
         let exchange = Exchange { request, digest, arrived_at: None, synced_at: None, reply: None };
         self.exchanges.push(exchange);
     }
 
-    fn observe_write(&mut self, now: Duration, &Payload { connection, data, .. }: &Payload<'_>) {
-        let Some((number, from)) = connection else { return };
-        let Some(link) = self.links.get_mut(&number) else { return };
+    fn observe_write(&mut self, now: Duration, payload: &Payload<'_>, reading: &Reading) {
+        for entry in &reading.entries {
+            self.add(entry);
+        }
+
+        let Self { exchanges, links, in_progress, .. } = self;
+        let Some((number, from)) = payload.connection else { return };
+        let Some(link) = links.get_mut(&number) else { return };
         if from == Side::Initiator {
-            if let Some(&(index, _)) =
-                link.open.last().filter(|(_, start)| *start < link.sent_bytes)
-            {
-                let digest = &mut self.exchanges[index].digest;
-                *digest = FxBuildHasher.hash_one((*digest, data));
-            }
-            link.sent_bytes += data.len();
+            link.add_bodies(payload.data, reading.steps.as_deref(), exchanges);
+            link.requests.sent += payload.data.len();
             return;
         }
-        // One write may answer a pipeline, but not the requests that arrived during its sync.
-        let mut read_at = now;
-        for &(index, _) in &link.open {
-            let Exchange { arrived_at, synced_at, reply, .. } = &mut self.exchanges[index];
-            if reply.is_none() && arrived_at.is_some_and(|at| at <= read_at) {
-                *reply = Some(Reply { sent_at: now, status: Status::of(data), is_received: false });
-                read_at = synced_at.unwrap_or(read_at);
+
+        link.replies.sent += payload.data.len();
+        match &reading.steps {
+            None => link.add_unframed_reply(now, Status::guess(payload.data), exchanges),
+            Some(steps) => {
+                for step in steps {
+                    if let Step::Reply(part) = step {
+                        link.add_reply(now, part, exchanges);
+                    }
+                }
             }
+        }
+        for open in link.open.iter().filter(|open| open.reply_end.is_some()) {
+            in_progress.retain(|(index, _)| *index != open.index);
         }
     }
 
@@ -155,26 +192,32 @@ impl State {
         let Some(link) = links.get_mut(&number) else { return };
         match event {
             ConnectionEvent::Delivered { from: Side::Initiator, bytes } => {
-                link.arrived_bytes += bytes as usize;
-                for &(index, offset) in &link.open {
-                    if offset < link.arrived_bytes && exchanges[index].arrived_at.is_none() {
-                        exchanges[index].arrived_at = Some(now);
-                        in_progress.extend(
-                            (!exchanges[index].request.content.is_preparation).then_some(index),
-                        );
+                link.requests.arrived += bytes as usize;
+                for open in &mut link.open {
+                    if open.in_flight.take_if(|start| *start < link.requests.arrived).is_none() {
+                        continue;
+                    }
+                    let Exchange { request, arrived_at, .. } = &mut exchanges[open.index];
+                    arrived_at.get_or_insert(now);
+                    in_progress.retain(|(index, _)| *index != open.index);
+                    if !request.content.is_preparation && open.reply_end.is_none() {
+                        in_progress.push((open.index, now));
                     }
                 }
             }
-            ConnectionEvent::Delivered { .. } => link.open.retain(|&(index, _)| {
-                let reply = exchanges[index].reply.as_mut();
-                reply.map(|reply| reply.is_received = !link.is_closed_by_sender).is_none()
-            }),
+            ConnectionEvent::Delivered { bytes, .. } => link.receive(bytes as usize, exchanges),
             ConnectionEvent::Closed { from: Side::Initiator } => link.is_closed_by_sender = true,
             ConnectionEvent::Closed { .. } => {
-                in_progress.retain(|&index| {
-                    let Exchange { request, reply, .. } = &exchanges[index];
-                    reply.is_none() && request.connection != Some(number)
-                });
+                in_progress
+                    .retain(|&(index, _)| exchanges[index].request.connection != Some(number));
+            }
+            // A reply that has lost its end is of no use to its receiver.
+            ConnectionEvent::Reset { cause: ResetCause::Fault } if !link.is_closed_by_sender => {
+                for open in &link.open {
+                    if let Some(reply) = &mut exchanges[open.index].reply {
+                        reply.is_received = false;
+                    }
+                }
             }
             _ => {}
         }
@@ -200,6 +243,7 @@ impl State {
             connection: request.and_then(|request| request.connection),
             name: name.to_owned(),
             content: Content::default(),
+            id: None,
             first_words: FirstWords::default(),
         };
         self.add(&sync);
@@ -227,60 +271,91 @@ impl State {
     /// The unanswered requests that have just arrived. Otherwise those that have waited for an
     /// earlier sync, and now share this one, or else the last one.
     fn causes_of_sync(&mut self, now: Duration, host: &NodeId) -> Vec<usize> {
-        let Self { exchanges, in_progress, .. } = self;
-        let age = |index: usize| now.saturating_sub(exchanges[index].arrived_at.unwrap_or(now));
-        in_progress.retain(|&index| exchanges[index].reply.is_none() && age(index) <= MAX_WORK);
-        let mut own = in_progress.clone();
-        own.retain(|&index| exchanges[index].request.dest == *host);
-        let Some(least) = own.last().map(|&index| age(index)) else { return own };
+        let age = |arrived_at: Duration| now.saturating_sub(arrived_at);
+        self.in_progress.retain(|&(_, arrived_at)| age(arrived_at) <= MAX_WORK);
+        let mut own = self.in_progress.clone();
+        own.retain(|&(index, _)| self.exchanges[index].request.dest == *host);
+
+        let Some(least) = own.last().map(|&(_, arrived_at)| age(arrived_at)) else {
+            return Vec::new();
+        };
         let max_age = if least.is_zero() { least } else { least.max(MIN_WAIT) };
-        own.retain(|&index| age(index) <= max_age);
-        own
+        own.retain(|&(_, arrived_at)| age(arrived_at) <= max_age);
+        own.into_iter().map(|(index, _)| index).collect()
+    }
+}
+
+impl Link {
+    /// Adds a write of the client to the digests of the requests that it continues.
+    fn add_bodies(&mut self, data: &[u8], steps: Option<&[Step]>, exchanges: &mut [Exchange]) {
+        let offset = self.requests.sent;
+        let Some(steps) = steps.filter(|steps| !matches!(steps, [Step::Commands(_)])) else {
+            if let Some(open) = self.open.last().filter(|open| open.start < offset) {
+                let digest = &mut exchanges[open.index].digest;
+                *digest = FxBuildHasher.hash_one((*digest, data));
+            }
+            return;
+        };
+
+        for step in steps {
+            let &Step::Body { id, digest } = step else { continue };
+            let is_own = |open: &&mut Open| exchanges[open.index].request.id == Some(id);
+            if let Some(open) = self.open.iter_mut().find(is_own) {
+                exchanges[open.index].digest = digest;
+                open.in_flight.get_or_insert(offset);
+            }
+        }
+    }
+
+    /// Adds a part that ends with the server's last write.
+    fn add_reply(&mut self, now: Duration, part: &ReplyPart, exchanges: &mut [Exchange]) {
+        for open in &mut self.open {
+            let Exchange { request, reply, .. } = &mut exchanges[open.index];
+            if request.id != Some(part.id) {
+                continue;
+            }
+            match reply {
+                Some(reply) if reply.status == part.status && part.is_last => reply.sent_at = now,
+                Some(reply) if reply.status == part.status => {}
+                _ => {
+                    *reply = Some(Reply { sent_at: now, status: part.status, is_received: false });
+                    open.status_end = Some(self.replies.sent);
+                }
+            }
+            open.reply_end = part.is_last.then_some(self.replies.sent);
+        }
+    }
+
+    /// One write may answer a pipeline, but not the requests that arrived during its sync. The next
+    /// delivery counts as its arrival.
+    fn add_unframed_reply(&mut self, now: Duration, status: Status, exchanges: &mut [Exchange]) {
+        let mut read_at = now;
+        for open in &mut self.open {
+            let Exchange { arrived_at, synced_at, reply, .. } = &mut exchanges[open.index];
+            if reply.is_none() && arrived_at.is_some_and(|at| at <= read_at) {
+                *reply = Some(Reply { sent_at: now, status, is_received: false });
+                open.status_end = Some(self.replies.arrived);
+                read_at = synced_at.unwrap_or(read_at);
+            }
+            if reply.is_some() {
+                open.reply_end.get_or_insert(self.replies.arrived);
+            }
+        }
+    }
+
+    /// Some bytes of the server have arrived.
+    fn receive(&mut self, bytes: usize, exchanges: &mut [Exchange]) {
+        self.replies.arrived += bytes;
+        let arrived = self.replies.arrived;
+        for open in &mut self.open {
+            let has_status = open.status_end.take_if(|end| *end <= arrived).is_some();
+            if has_status && let Some(reply) = &mut exchanges[open.index].reply {
+                reply.is_received = !self.is_closed_by_sender;
+            }
+        }
+        self.open.retain(|open| open.reply_end.is_none_or(|end| arrived < end));
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Each step is a time in milliseconds, with an arriving request, `sync` or `reply`.
-    fn commits(steps: &[(u64, &str)]) -> Vec<String> {
-        let (mut state, store) = (State::default(), NodeId::from("store"));
-        for (number, &(ms, step)) in (0..).zip(steps) {
-            let at = Duration::from_millis(ms);
-            let reply = Reply { sent_at: at, status: Status::Other, is_received: true };
-            match step {
-                "sync" => state.add_sync(at, &store),
-                "reply" => state.exchanges.iter_mut().for_each(|open| open.reply = Some(reply)),
-                name => {
-                    state.add(&Entry {
-                        at,
-                        kind: PointKind::Request,
-                        is_reply: false,
-                        src: "api".into(),
-                        dest: store.clone(),
-                        connection: Some(number),
-                        name: name.to_owned(),
-                        content: Content::default(),
-                        first_words: FirstWords::default(),
-                    });
-                    let arrival = ConnectionEvent::Delivered { from: Side::Initiator, bytes: 1 };
-                    state.observe(at, number, arrival);
-                }
-            }
-        }
-        state.clear_bystanders();
-        state.exchanges.retain(|exchange| exchange.synced_at.is_some());
-        state.exchanges.into_iter().map(|commit| commit.request.name).collect()
-    }
-
-    #[test]
-    fn a_sync_belongs_to_the_writes_that_wait_for_it() {
-        assert_eq!(commits(&[(0, "BLPOP a"), (5, "RPUSH a"), (5, "sync")]), ["RPUSH a"]);
-        assert_eq!(commits(&[(0, "BLPOP a"), (5_000, "sync")]), [""; 0]);
-        assert_eq!(commits(&[(0, "SET a"), (0, "reply"), (1, "sync")]), [""; 0]);
-        let group =
-            [(0, "GET a"), (0, "reply"), (1, "SET a"), (2, "DEL b"), (3, "GET c"), (4, "sync")];
-        assert_eq!(commits(&group), ["SET a", "DEL b"]);
-    }
-}
+mod tests;

@@ -22,6 +22,7 @@ pub(crate) fn request(text: &str, second: u64) -> Exchange {
             connection: Some(second),
             name: text.split_once(' ').map_or(text, |(name, _)| name).to_owned(),
             content: Content::default(),
+            id: None,
             first_words: FirstWords::default(),
         },
         digest: stable_hash(text).into(),

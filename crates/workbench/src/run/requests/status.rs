@@ -1,20 +1,57 @@
-//! What the first bytes of a reply say about its request.
+//! What a reply says about its request.
+
+/// Errors are told apart by this many of their first bytes.
+pub(in crate::run) const ERROR_BYTES: usize = 256;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Status {
+    /// An error of Redis, PostgreSQL or MySQL, or one of HTTP or gRPC that blames the server.
     Refusal,
-    /// A final status of HTTP/1.
-    Http([u8; 3]),
-    /// It may be an error, or a mere frame that precedes the answer, as in gRPC.
+    /// Any other final status of HTTP, or its equivalent in gRPC.
+    Http(u16),
+    /// A whole reply of Redis, PostgreSQL or MySQL without an error.
+    Success,
+    /// A write in an unknown protocol. It may be an error, or merely precede the answer.
     Other,
 }
 
 impl Status {
-    pub(super) fn of(reply: &[u8]) -> Self {
-        match http_status(reply) {
+    pub(super) fn of_http(code: u16) -> Self {
+        match code {
+            408 | 429 | 500..600 => Self::Refusal,
+            _ => Self::Http(code),
+        }
+    }
+
+    /// The status with this `grpc-status`, and its name if it is a refusal. The equivalents are
+    /// those of `google.rpc.Code`, except that a canceled or aborted call is a refusal too.
+    pub(super) fn of_grpc(code: u16) -> (Self, &'static str) {
+        match code {
+            0 => (Self::Http(200), ""),
+            3 | 9 | 11 => (Self::Http(400), ""),
+            16 => (Self::Http(401), ""),
+            7 => (Self::Http(403), ""),
+            5 => (Self::Http(404), ""),
+            6 => (Self::Http(409), ""),
+            1 => (Self::Refusal, "CANCELLED"),
+            4 => (Self::Refusal, "DEADLINE_EXCEEDED"),
+            8 => (Self::Refusal, "RESOURCE_EXHAUSTED"),
+            10 => (Self::Refusal, "ABORTED"),
+            12 => (Self::Refusal, "UNIMPLEMENTED"),
+            13 => (Self::Refusal, "INTERNAL"),
+            14 => (Self::Refusal, "UNAVAILABLE"),
+            15 => (Self::Refusal, "DATA_LOSS"),
+            _ => (Self::Refusal, "UNKNOWN"),
+        }
+    }
+
+    /// Guesses from the first bytes of a write, on a connection that is not framed.
+    pub(super) fn guess(reply: &[u8]) -> Self {
+        let digits = http_status(reply).and_then(|digits| str::from_utf8(digits).ok());
+        match digits.and_then(|digits| digits.parse().ok()) {
             _ if is_refusal(without_progress(reply)) => Self::Refusal,
-            None | Some([b'1', ..]) => Self::Other,
-            Some(status) => Self::Http(*status),
+            None | Some(100..200) => Self::Other,
+            Some(code) => Self::Http(code),
         }
     }
 }

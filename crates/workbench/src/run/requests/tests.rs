@@ -1,5 +1,4 @@
 use glomers_node::Time;
-use glomers_world::Side;
 use proptest::prelude::*;
 
 use super::*;
@@ -21,7 +20,8 @@ impl Wire {
     fn write(&mut self, from: Side, data: &[u8]) -> Option<Entry> {
         let [src, dest] = &["api", "db"].map(NodeId::from);
         let connection = Some((self.connection, from));
-        self.tracker.read(self.now, &Payload { time: Time::ZERO, src, dest, connection, data })
+        let payload = Payload { time: Time::ZERO + self.now, src, dest, connection, data };
+        self.tracker.read(self.now, &payload).entries.pop()
     }
 
     fn send(&mut self, data: &[u8]) -> Entry {

@@ -47,7 +47,7 @@ impl Runner<'_> {
             || self.plan.has(Behavior::STOPPABLE_SERVERS) && !self.plan.has_test()
             || self.plan.has(Behavior::ALWAYS_STOPPABLE);
         self.cluster.configure(&self.plan, has_deploys, &mut self.world)?;
-        self.startup_decoder = Decoder::follow(&mut self.world);
+        self.startup_decoder = Decoder::follow(&self.plan, &mut self.world);
         match self.plan.cluster {
             Some(_) => self.start_servers()?,
             None => self.launch(0..self.plan.nodes.len())?,

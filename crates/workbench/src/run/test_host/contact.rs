@@ -4,7 +4,7 @@
 //! for it, or if the reply is an explicit refusal. Concurrent executions share these facts.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -13,8 +13,9 @@ use glomers_protocol::NodeId;
 use glomers_world::internal::{Payload, Secrets};
 use glomers_world::{Connection, ConnectionEvent, DatagramEvent, ResetCause, Side, World};
 
-use crate::run::requests::status::{is_refusal, without_progress};
-use crate::run::requests::{MIN_WAIT, is_encrypted, name};
+use crate::run::requests::framing::{Debt, Framer, RequestId, Step};
+use crate::run::requests::status::{ERROR_BYTES, is_refusal, without_progress};
+use crate::run::requests::{MIN_WAIT, Status, is_encrypted, name};
 use crate::similarity::pattern;
 use crate::workloads::test_program::completion::Requests;
 
@@ -22,8 +23,6 @@ use crate::workloads::test_program::completion::Requests;
 pub(super) const DATAGRAMS: u64 = u64::MAX;
 /// The launcher's times are rounded, and each read advances its clock.
 pub(super) const CLOCK_ERROR: Duration = Duration::from_micros(5);
-/// Refusals are told apart by their first bytes.
-const REFUSAL_BYTES: usize = 256;
 
 /// The traffic of the executions in progress. Each list is in the order of time.
 #[derive(Default)]
@@ -33,6 +32,9 @@ pub(super) struct Contact {
     /// Earlier revisions miss a refusal in the middle of a reply, and count the end of a connection
     /// that the test has closed.
     pub(super) has_cases: bool,
+    /// Whether known protocols decide where their replies end. Otherwise each write of a server is
+    /// a reply.
+    pub(super) is_framing: bool,
     /// The connections that the test has opened, by number.
     links: BTreeMap<u64, Link>,
     /// The time and the connection of each write of the test, in the whole run.
@@ -68,6 +70,19 @@ struct Link {
     is_broken: bool,
     closed_by_test: Option<Time>,
     closed_by_server: Option<Time>,
+    framer: Framer,
+    /// The bytes that the server has written.
+    replied: usize,
+    /// The framed writes that are in flight and tell the test something, each with where it ends.
+    news: VecDeque<(usize, News)>,
+    /// The framed request whose refusal has begun, but not ended.
+    refused: Option<RequestId>,
+}
+
+/// What the test learns from a write of a server.
+enum News {
+    Answer,
+    Refusal(String),
 }
 
 impl Link {
@@ -79,6 +94,62 @@ impl Link {
 
     fn failure(&self, at: Time) -> FailedRequest {
         FailedRequest { at, write: self.write, kind: self.kind.clone() }
+    }
+
+    /// Whether a refusal is on its way to the test.
+    fn is_refused(&self) -> bool {
+        self.news.iter().any(|(_, news)| matches!(news, News::Refusal(_)))
+    }
+
+    /// Whether the server has ended the connection before the end of a reply that is no refusal.
+    fn is_cut_short(&self) -> bool {
+        match self.framer.debt() {
+            None => self.asked_at.is_some() && self.in_flight == 0,
+            Some(Debt::Nothing) => false,
+            Some(Debt::Rest) => self.refused.is_none(),
+            Some(Debt::Reply) => true,
+        }
+    }
+
+    /// Adds a framed write of the server. Notices, the frames that manage a connection and the rest
+    /// of a refusal are no news.
+    fn add_news(&mut self, steps: &[Step]) {
+        let mut news = None;
+        for step in steps {
+            match step {
+                Step::Reply(part) if self.refused == Some(part.id) => {}
+                Step::Reply(part) if part.status == Status::Refusal => {
+                    self.refused = Some(part.id);
+                    news = Some(News::Refusal(pattern(&String::from_utf8_lossy(&part.error))));
+                }
+                _ => news = news.or(Some(News::Answer)),
+            }
+            if matches!(step, Step::Reply(part) if part.is_last) {
+                self.refused = None;
+            }
+        }
+        self.news.extend(news.map(|news| (self.replied, news)));
+    }
+
+    /// What the test learns when some bytes of the server arrive.
+    fn receive(&mut self, bytes: usize) -> Vec<News> {
+        self.in_flight = self.in_flight.saturating_sub(bytes);
+        let arrived = self.replied - self.in_flight;
+        let count = self.news.partition_point(|(end, _)| *end <= arrived);
+        let news = Vec::from_iter(self.news.drain(..count).map(|(_, news)| news));
+        match (self.is_spoiled, self.framer.debt()) {
+            (true, _) => vec![News::Refusal(self.refusal.clone())],
+            (false, None) => vec![News::Answer],
+            (false, Some(_)) => news,
+        }
+    }
+
+    /// Whether the test has a request whose reply has not arrived.
+    fn expects_more(&self) -> bool {
+        match self.framer.debt() {
+            None => self.in_flight > 0,
+            Some(debt) => debt == Debt::Reply || !self.news.is_empty(),
+        }
     }
 }
 
@@ -169,7 +240,7 @@ impl Contact {
         let is_waiting = |link: &Link| {
             link.asked_at.is_some()
                 && link.closed_by_test.is_none()
-                && !(link.is_broken || link.is_spoiled)
+                && !(link.is_broken || link.is_spoiled || link.is_refused())
                 && link.write < self.writes.len()
         };
         self.links.iter().filter(move |(_, link)| is_waiting(link)).map(|(number, _)| *number)
@@ -197,6 +268,7 @@ impl Contact {
         *self = Self {
             is_made: self.is_made,
             has_cases: self.has_cases,
+            is_framing: self.is_framing,
             writes: std::mem::take(&mut self.writes),
             ..Self::default()
         };
@@ -209,28 +281,31 @@ impl Contact {
         }
         let Some(link) = self.links.get_mut(&connection.number) else { return };
         let mut has_failed = false;
-        if matches!(
-            event,
-            ConnectionEvent::Established | ConnectionEvent::Delivered { from: Side::Acceptor, .. }
-        ) {
-            self.waits.extend(link.abandoned(now).map(|since| (since, link.failure(now))));
-        }
         match event {
-            ConnectionEvent::Established => link.asked_at = None,
+            ConnectionEvent::Established => {
+                self.waits.extend(link.abandoned(now).map(|since| (since, link.failure(now))));
+                link.asked_at = None;
+            }
             ConnectionEvent::Delivered { from: Side::Acceptor, bytes } => {
-                link.in_flight = link.in_flight.saturating_sub(bytes as usize);
-                link.asked_at = (link.in_flight > 0).then_some(now);
-                if link.is_spoiled {
-                    let kind = format!("{} {}", link.kind, link.refusal);
-                    self.failures.push(FailedRequest { kind, ..link.failure(now) });
-                } else {
-                    self.answers.push(now);
+                // The test keeps waiting through whatever precedes its reply.
+                let news = link.receive(bytes as usize);
+                if !news.is_empty() || !link.expects_more() {
+                    self.waits.extend(link.abandoned(now).map(|since| (since, link.failure(now))));
+                    link.asked_at = link.expects_more().then_some(now);
+                }
+                for news in news {
+                    match news {
+                        News::Answer => self.answers.push(now),
+                        News::Refusal(refusal) => {
+                            let kind = format!("{} {refusal}", link.kind);
+                            self.failures.push(FailedRequest { kind, ..link.failure(now) });
+                        }
+                    }
                 }
             }
             ConnectionEvent::Closed { from: Side::Acceptor } => {
                 link.closed_by_server = Some(now);
-                has_failed =
-                    link.asked_at.is_some() && link.in_flight == 0 && link.closed_by_test.is_none();
+                has_failed = link.is_cut_short() && link.closed_by_test.is_none();
             }
             ConnectionEvent::Closed { .. }
             | ConnectionEvent::Reset { cause: ResetCause::Aborted(Side::Initiator) } => {
@@ -251,29 +326,65 @@ impl Contact {
     fn observe_write(&mut self, &Payload { time, connection, data, .. }: &Payload<'_>) {
         let Some((number, from)) = connection else { return };
         let Some(link) = self.links.get_mut(&number) else { return };
-        let bytes = data.len();
-        let data =
-            if self.has_cases && from == Side::Acceptor { without_progress(data) } else { data };
-        let head = &data[..data.len().min(REFUSAL_BYTES)];
-        if from == Side::Acceptor {
-            if link.asked_at.is_some() && link.in_flight == 0 && is_refusal(data) {
-                link.is_spoiled = true;
-                link.refusal = pattern(&String::from_utf8_lossy(head));
-            }
-            link.in_flight += bytes;
+        let steps = if self.is_framing { link.framer.read(time, from, data) } else { None };
+        if from == Side::Initiator {
+            self.observe_request(time, number, data, steps.as_deref());
             return;
         }
-        if link.asked_at.is_none() {
-            let name = name::of(head, &Secrets::default());
-            (link.write, link.kind) = (self.writes.len(), name::pieces(&name).take(1).collect());
+
+        link.replied += data.len();
+        let reply = if self.has_cases { without_progress(data) } else { data };
+        match steps {
+            Some(steps) => link.add_news(&steps),
+            None if link.asked_at.is_some() && link.in_flight == 0 && is_refusal(reply) => {
+                link.is_spoiled = true;
+                link.refusal = pattern(&String::from_utf8_lossy(first_bytes(reply)));
+            }
+            None => {}
         }
-        self.writes.push((time, number));
+        link.in_flight += data.len();
+    }
+
+    fn observe_request(&mut self, now: Time, number: u64, data: &[u8], steps: Option<&[Step]>) {
+        let Some(link) = self.links.get_mut(&number) else { return };
+        if link.asked_at.is_none() {
+            (link.write, link.kind) = (self.writes.len(), first_word(data));
+        }
+        self.writes.push((now, number));
+
+        for step in steps.unwrap_or_default() {
+            match step {
+                Step::Head { head, .. } => link.kind = first_word(head),
+                // The test has stopped waiting, as at the deadline of a call of gRPC.
+                Step::Cancel(_) => {
+                    self.failures.extend(link.abandoned(now).map(|_| link.failure(now)));
+                    link.asked_at.take_if(|_| link.framer.debt() != Some(Debt::Reply));
+                }
+                _ => {}
+            }
+        }
+
+        // A farewell or an acknowledgment asks for nothing.
+        if link.framer.debt().is_some_and(|debt| debt != Debt::Reply) {
+            return;
+        }
         if link.closed_by_server.is_none() {
-            link.asked_at.get_or_insert(time);
+            link.asked_at.get_or_insert(now);
             link.is_spoiled = false;
         } else if !is_encrypted(data) {
             // TLS answers the end of a connection with a record of its own.
-            self.failures.push(link.failure(time));
+            self.failures.push(link.failure(now));
         }
     }
 }
+
+fn first_bytes(data: &[u8]) -> &[u8] {
+    &data[..data.len().min(ERROR_BYTES)]
+}
+
+fn first_word(request: &[u8]) -> String {
+    name::pieces(&name::of(first_bytes(request), &Secrets::default())).take(1).collect()
+}
+
+#[cfg(test)]
+mod tests;

@@ -43,9 +43,8 @@ impl Requests {
         self.interrupted.extend(hit.map(|(_, retries)| retries));
         self.interrupted.truncate(MAX_INTERRUPTED);
 
-        let Some(entry) = self.tracker.read(payload.time.since(Time::ZERO), payload) else {
-            return;
-        };
+        let mut entries = self.tracker.read(payload.time.since(Time::ZERO), payload).entries;
+        let Some(entry) = entries.pop() else { return };
         self.interrupted.retain(|retries| !retries.end_at(&entry));
         if self.interrupted.extract_if(.., |retries| retries.observe(&entry)).count() > 0 {
             row.mark = Some(Mark::Repeated);

@@ -34,13 +34,6 @@ pub(super) struct Output<'a> {
     pub(super) executed: Vec<Command>,
 }
 
-/// Why some bytes don't begin with a message.
-pub(super) enum FrameError {
-    Incomplete,
-    /// They are malformed, compressed or encrypted.
-    Unreadable,
-}
-
 impl Command {
     pub(super) fn new(verb: impl Into<String>) -> Self {
         let verb = verb.into();

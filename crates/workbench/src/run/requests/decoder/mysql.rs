@@ -2,19 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use super::command::{Command, FrameError, MAX_REMEMBERED, Output};
+use super::command::{Command, MAX_REMEMBERED, Output};
+use crate::run::requests::framing::FrameError;
+use crate::run::requests::framing::mysql::{
+    COM_QUIT, COM_STMT_CLOSE, COM_STMT_PREPARE, COM_STMT_SEND_LONG_DATA, UNREADABLE_CAPABILITIES,
+    is_greeting,
+};
 
-const COM_QUIT: u8 = 0x01;
 const COM_QUERY: u8 = 0x03;
 const COM_PING: u8 = 0x0e;
-const COM_STMT_PREPARE: u8 = 0x16;
 const COM_STMT_EXECUTE: u8 = 0x17;
-const COM_STMT_SEND_LONG_DATA: u8 = 0x18;
-const COM_STMT_CLOSE: u8 = 0x19;
 const COM_STMT_RESET: u8 = 0x1a;
 const COM_STMT_BULK_EXECUTE: u8 = 0xfa;
-/// The capabilities with which a client turns on zlib, TLS and zstd.
-const UNREADABLE_CAPABILITIES: u32 = (1 << 5) | (1 << 11) | (1 << 26);
 /// With this number, a client of MariaDB executes a statement without waiting for its number.
 const LAST_PREPARED: u32 = u32::MAX;
 
@@ -35,9 +34,9 @@ enum Phase {
 }
 
 impl Session {
-    /// A session, if this write of a server is a greeting: the protocol 10, and its own version.
+    /// A session, if this write of a server is a greeting.
     pub(super) fn detect(data: &[u8]) -> Option<Self> {
-        matches!(data, [_, 0, 0, 0, 10, b'0'..=b'9', ..]).then(Self::default)
+        is_greeting(data).then(Self::default)
     }
 
     /// Reads one packet, and returns the bytes after it.

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::command::{Command, FrameError, MAX_REMEMBERED, Output, hash};
+use super::command::{Command, MAX_REMEMBERED, Output, hash};
+use crate::run::requests::framing::FrameError;
 use crate::run::requests::name;
 
 const BIND: u8 = b'B';

@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use glomers_world::internal::Secrets;
 use sha1::{Digest, Sha1};
 
-use super::command::{
-    Command, FrameError, MAX_REMEMBERED, Output, fingerprint, hash, join_verbs, list,
-};
+use super::command::{Command, MAX_REMEMBERED, Output, fingerprint, hash, join_verbs, list};
+use crate::run::requests::framing::FrameError;
 use crate::run::requests::name;
 
 /// A name that has writes leaves these commands out. One that is missing only makes a name longer.
