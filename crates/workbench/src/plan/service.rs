@@ -90,7 +90,7 @@ pub(crate) struct Context {
     pub(crate) alone: Option<Duration>,
     /// How many earlier points are the same request in other cases.
     pub(crate) repetition: usize,
-    /// For a commit, the request before it.
+    /// For a commit, the writes of its transaction.
     pub(crate) after: Option<String>,
     /// The test's request that the sender is answering, if all occurrences have the same one.
     pub(crate) within: Option<String>,

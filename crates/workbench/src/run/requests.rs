@@ -12,6 +12,7 @@ pub(crate) mod name;
 mod retries;
 #[cfg(test)]
 pub(crate) mod samples;
+mod statement;
 pub(super) mod status;
 
 use std::collections::BTreeMap;
@@ -27,6 +28,7 @@ use self::framing::{RequestId, Step};
 pub(crate) use self::log::Exchange;
 pub(super) use self::log::RequestLog;
 pub(crate) use self::retries::{RETRY_WINDOW, Retries};
+pub(crate) use self::statement::StatementDigest;
 pub(crate) use self::status::Status;
 use crate::plan::service::PointKind;
 
@@ -89,8 +91,14 @@ impl Entry {
         (self.connection, self.id)
     }
 
-    /// Whether its name begins with these words.
+    /// Whether its name begins with these words. The digest of its statement may follow them.
     pub(crate) fn has_name(&self, words: &str) -> bool {
+        let words = match self.content.statement {
+            Some(digest) if words.contains('#') => {
+                words.strip_suffix(&format!(" {digest}")).unwrap_or(words)
+            }
+            _ => words,
+        };
         name::begins_with(&self.name, words)
             || name::provisional(words).is_some_and(|words| name::begins_with(&self.name, &words))
     }

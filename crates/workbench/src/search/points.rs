@@ -1,14 +1,18 @@
 //! Groups the requests and syncs of a run into the points at which a fault can be aimed.
 
+mod transactions;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
 
+use self::transactions::SEPARATOR;
+pub(super) use self::transactions::{Transactions, is_commit};
 use crate::plan::PlannedHost;
 use crate::plan::cluster_file::TEST;
 use crate::plan::service::{Context, Point, PointKind};
-use crate::run::requests::{Entry, name};
+use crate::run::requests::{Entry, StatementDigest, name};
 use crate::run::test_host::{CaseRun, likely_case};
 
 pub(super) const MAX_POINTS: usize = 2_000;
@@ -23,6 +27,8 @@ pub(super) struct Vocabulary<'a> {
     fixed: BTreeSet<&'a str>,
     /// Whether an identifier may consist of letters only.
     has_random_words: bool,
+    /// The statements in SQL that each name stands for with both seeds.
+    statements: BTreeMap<String, BTreeSet<StatementDigest>>,
 }
 
 impl<'a> Vocabulary<'a> {
@@ -31,11 +37,32 @@ impl<'a> Vocabulary<'a> {
             all.iter().flat_map(|entry| name::pieces(&entry.name)).collect::<BTreeSet<_>>()
         });
         let has_random_words = one.difference(&other).any(|part| is_word(part));
-        Self { fixed: &one & &other, has_random_words }
+        let mut vocabulary =
+            Self { fixed: &one & &other, has_random_words, statements: BTreeMap::new() };
+
+        let repeated = BTreeSet::from_iter(with_other_seed.iter().map(|it| it.content.statement));
+        for entry in entries.iter().filter(|it| repeated.contains(&it.content.statement)) {
+            if let Some(digest) = entry.content.statement {
+                let name = vocabulary.name(entry);
+                vocabulary.statements.entry(name).or_default().insert(digest);
+            }
+        }
+        vocabulary
     }
 
-    /// The name of a request, which may be from a third run, without its identifiers.
+    /// The name of a request, which may be from a third run, without its identifiers. If several
+    /// statements have that name, the digest of its own one follows.
     pub(super) fn words(&self, entry: &Entry) -> String {
+        let name = self.name(entry);
+        match (entry.content.statement, self.statements.get(&name)) {
+            (Some(digest), Some(all)) if all.len() > 1 && all.contains(&digest) => {
+                format!("{name} {digest}")
+            }
+            _ => name,
+        }
+    }
+
+    fn name(&self, entry: &Entry) -> String {
         let command = name::pieces(&entry.name).next();
         name::keep_parts(&entry.name, |part| {
             self.fixed.contains(part)
@@ -57,7 +84,8 @@ pub(super) fn points(
     words_of: impl Fn(&Entry) -> String,
 ) -> Vec<Point> {
     let (mut known, mut groups) = (BTreeMap::new(), Vec::<Group>::new());
-    let (mut connections, mut seen) = (BTreeMap::<_, (usize, String)>::new(), BTreeMap::new());
+    let (mut connections, mut seen) = (BTreeMap::new(), BTreeMap::new());
+    let mut transactions = Transactions::default();
     let first_end =
         cases.iter().find(|case| case.execution.index > 0).map(|case| case.execution.start);
     let executed = Vec::from_iter((0..entries.len()).filter(|&index| is_executed(entries, index)));
@@ -68,12 +96,11 @@ pub(super) fn points(
         let (entry, within) = (&entries[index], enclosing[index].map(&words_of));
         let (words, mut context, mut position) = (words_of(entry), Context::default(), usize::MAX);
         if entry.kind == PointKind::Request {
+            let is_synced = causes_sync(entries, index);
+            let writes = transactions.observe(entry.connection, &words, is_synced);
+            context.after = writes.filter(|_| is_synced);
             // The connection may have been opened during startup.
-            let earlier = (entry.content.position, String::new());
-            let (count, previous) = connections.entry(entry.connection).or_insert(earlier);
-            let previous = std::mem::replace(previous, words.clone());
-            let is_commit = is_commit(&words) && causes_sync(entries, index);
-            context.after = Some(previous).filter(|it| is_commit && it.contains(' '));
+            let count = connections.entry(entry.connection).or_insert(entry.content.position);
             (position, *count) = (*count, *count + 1);
         }
         let candidates = cases.iter().filter(|case| case.period.contains(&entry.at));
@@ -107,7 +134,7 @@ pub(super) fn points(
     for ((request, _), group) in &known {
         repetitions.entry(request).or_insert_with(Vec::new).push(*group);
     }
-    choose(entries, groups, repetitions.into_values(), |it| connections[&it.connection].0)
+    choose(entries, groups, repetitions.into_values(), |it| connections[&it.connection])
 }
 
 /// The points of a few cases for each request. `repetitions` has the indices of each request's
@@ -256,11 +283,6 @@ pub(super) fn is_executed(entries: &[Entry], index: usize) -> bool {
             && !exchange(entries, index).last().is_some_and(is_refused)
 }
 
-/// Whether a request with this name ends a transaction, and so does not say what it writes.
-pub(super) fn is_commit(name: &str) -> bool {
-    ["COMMIT", "END", "EXEC"].iter().any(|it| name::begins_with(&name.to_ascii_uppercase(), it))
-}
-
 /// Whether an entry is a request before whose reply its receiver syncs, or a host that it calls.
 pub(super) fn causes_sync(entries: &[Entry], index: usize) -> bool {
     let request = &entries[index];
@@ -294,9 +316,14 @@ impl Point {
         cases: &[CaseRun],
     ) -> Option<Self> {
         let Context { after, within, case, .. } = &self.context;
+        let others =
+            after.iter().flat_map(|writes| writes.split(SEPARATOR)).chain(within.as_deref());
         let words = |entry: &Entry| {
-            let mut known = [&self.words].into_iter().chain(after).chain(within);
-            known.find(|words| entry.has_name(words)).unwrap_or(&entry.name).clone()
+            if entry.has_name(&self.words) {
+                return self.words.clone();
+            }
+            let known = others.clone().filter(|words| entry.has_name(words));
+            known.max_by_key(|words| words.len()).unwrap_or(&entry.name).to_owned()
         };
         let mut candidates = points(hosts, entries, cases, words);
         candidates.retain(|new| {
@@ -320,3 +347,6 @@ pub(super) fn covers(hosts: &[PlannedHost], point: &Point, other: &Point) -> boo
 pub(crate) fn role<'a>(hosts: &'a [PlannedHost], name: &NodeId) -> &'a str {
     hosts.iter().find(|host| host.name == *name).map_or("", |host| &host.role)
 }
+
+#[cfg(test)]
+mod tests;

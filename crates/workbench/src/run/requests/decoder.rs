@@ -19,6 +19,7 @@ use glomers_world::{Side, World};
 use self::command::{Command, Output, hash};
 pub(super) use self::redis::is_unknown_script;
 use super::framing::{FrameError, Framer, RequestId, Step};
+use super::statement::StatementDigest;
 use super::{MAX_ENTRIES, name};
 use crate::plan::{Behavior, Plan};
 
@@ -44,6 +45,8 @@ pub(crate) struct Content {
     /// Whether its sender has sent it before: on this connection, as with a poll, or at the same
     /// position of another one, as with a handshake.
     pub(crate) is_recurring: bool,
+    /// The digest of the SQL that it executes, if its connection is framed.
+    pub(crate) statement: Option<StatementDigest>,
 }
 
 /// What a write or a datagram has in it.
@@ -187,8 +190,16 @@ impl Decoder {
         };
         let is_indirect = commands.iter().flatten().any(|command| command.is_indirect);
         let (position, is_recurring) = self.record(payload, fingerprint);
-        let content =
-            Content { fingerprint, position, is_preparation: false, is_indirect, is_recurring };
+        let statements = commands.iter().flatten().filter_map(|command| command.statement);
+        let statement = id.and_then(|_| StatementDigest::of_all(statements));
+        let content = Content {
+            fingerprint,
+            position,
+            is_preparation: false,
+            is_indirect,
+            is_recurring,
+            statement,
+        };
         Some(Request { id, name, content, data })
     }
 

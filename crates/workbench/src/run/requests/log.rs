@@ -234,6 +234,7 @@ impl State {
         let last = || self.entries.iter().rfind(|entry| entry.dest == *host && !entry.is_reply);
         let request = causes.first().map(|&index| &self.exchanges[index].request).or_else(last);
         let (src, name) = request.map_or((host, ""), |request| (&request.src, &request.name));
+        let statement = request.and_then(|request| request.content.statement);
         let sync = Entry {
             at: now,
             kind: PointKind::Sync,
@@ -242,7 +243,7 @@ impl State {
             dest: host.clone(),
             connection: request.and_then(|request| request.connection),
             name: name.to_owned(),
-            content: Content::default(),
+            content: Content { statement, ..Content::default() },
             id: None,
             first_words: FirstWords::default(),
         };

@@ -2,8 +2,13 @@
 
 use std::time::Duration;
 
+use glomers_node::Time;
+use glomers_protocol::NodeId;
+use glomers_world::Side;
+use glomers_world::internal::Payload;
+
 use super::log::Reply;
-use super::{Content, Entry, Exchange, FirstWords, Status};
+use super::{Content, Decoder, Entry, Exchange, FirstWords, Status, Tracker};
 use crate::plan::cluster_file::TEST;
 use crate::plan::service::{PointKind, stable_hash};
 
@@ -35,4 +40,29 @@ pub(crate) fn request(text: &str, second: u64) -> Exchange {
 /// The same with a sync.
 pub(crate) fn commit(text: &str, second: u64) -> Exchange {
     Exchange { synced_at: Some(Duration::from_secs(second)), ..request(text, second) }
+}
+
+/// The entries of some queries from `api` to PostgreSQL, one per second. Each `COMMIT` has a sync.
+pub(crate) fn queries(statements: &[&str]) -> Vec<Entry> {
+    const READY: &[u8] = b"Z\0\0\0\x05I";
+    let mut tracker = Tracker { decoder: Decoder::new(true), ..Tracker::default() };
+    let [src, dest] = &["api", STORE].map(NodeId::from);
+    let mut write = |second: u64, from: Side, data: &[u8]| {
+        let (at, connection) = (Duration::from_secs(second), Some((0, from)));
+        tracker.read(at, &Payload { time: Time::ZERO + at, src, dest, connection, data }).entries
+    };
+    write(0, Side::Initiator, b"\0\0\0\x10\0\x03\0\0user\0a\0\0");
+    write(0, Side::Acceptor, READY);
+
+    let mut entries = Vec::new();
+    for (second, text) in (1..).zip(statements) {
+        let length = (text.len() as u32 + 5).to_be_bytes();
+        let query = [b"Q", &length[..], text.as_bytes(), b"\0"].concat();
+        entries.extend(write(second, Side::Initiator, &query));
+        if *text == "COMMIT" {
+            entries.push(Entry { kind: PointKind::Sync, ..entries[entries.len() - 1].clone() });
+        }
+        entries.extend(write(second, Side::Acceptor, READY));
+    }
+    entries
 }

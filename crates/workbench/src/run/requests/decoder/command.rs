@@ -6,6 +6,7 @@ use glomers_world::internal::Secrets;
 use rustc_hash::FxBuildHasher;
 
 use crate::run::requests::name;
+use crate::run::requests::statement::StatementDigest;
 
 /// The limit for the statements of a connection, for its queued commands, and for all scripts.
 pub(super) const MAX_REMEMBERED: usize = 10_000;
@@ -26,6 +27,7 @@ pub(super) struct Command {
     pub(super) is_indirect: bool,
     /// A hash of its text and its values.
     pub(super) fingerprint: u64,
+    pub(super) statement: Option<StatementDigest>,
 }
 
 /// The commands of one write.
@@ -43,11 +45,13 @@ impl Command {
             key: String::new(),
             is_read: false,
             is_indirect: false,
+            statement: None,
         }
     }
 
     pub(super) fn of_statement(text: &[u8], secrets: &Secrets) -> Self {
-        Self::new(name::of_statement(text, secrets)).with_values(text)
+        let statement = Some(StatementDigest::of(text));
+        Self { statement, ..Self::new(name::of_statement(text, secrets)) }.with_values(text)
     }
 
     /// The execution of a prepared statement, whose text may be unknown.

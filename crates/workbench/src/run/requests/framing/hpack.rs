@@ -96,7 +96,7 @@ impl Table {
             5 => (Name::Path, "/index.html"),
             8..=14 => (Name::Status, STATUSES[index - 8]),
             31 => (Name::ContentType, ""),
-            ..=STATIC_ENTRIES => (Name::Other, ""),
+            1..=STATIC_ENTRIES => (Name::Other, ""),
             _ => {
                 let entry = self.0.get(index - STATIC_ENTRIES - 1);
                 return entry.cloned().ok_or(FrameError::Unreadable);

@@ -1,5 +1,7 @@
 use super::*;
 
+type Writes = &'static [&'static [u8]];
+
 const GET: &[u8] = b">GET /a HTTP/1.1\r\n\r\n";
 const PREFACE: &[u8] = b">PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 const SETTINGS: &[u8] = b"<\0\0\0\x04\0\0\0\0\0";
@@ -25,7 +27,7 @@ fn outcome(is_framing: bool, writes: &[&[u8]]) -> (usize, Vec<String>) {
             ConnectionEvent::Delivered { from, bytes: data.len() as u32 }
         };
         contact.observe(time, &connection, event);
-        time = time + MIN_WAIT;
+        time += MIN_WAIT;
     }
     (contact.answers.len(), contact.failures(Time::ZERO, time).map(|it| it.kind).collect())
 }
@@ -34,7 +36,7 @@ fn outcome(is_framing: bool, writes: &[&[u8]]) -> (usize, Vec<String>) {
 fn only_the_status_of_a_reply_says_whether_a_request_has_failed() {
     const HINTS: &[u8] = b"<HTTP/1.1 103 Hints\r\n\r\n";
     const TRAILERS: &[u8] = b"<\0\0\x11\x01\x05\0\0\0\x01\x88\0\x0bgrpc-status\x0214";
-    let table: [(&[&[u8]], usize, &[&str]); 11] = [
+    let table: [(Writes, usize, &[&str]); 11] = [
         (&[GET, b"<HTTP/1.0 503 Down\r\n\r\n", b"<later", CLOSE], 0, &["GET HTTP Down"]),
         (&[GET, HINTS, b"<HTTP/1.1 204 Done\r\n\r\n", CLOSE], 1, &[]),
         (&[GET, HINTS, b"<HTTP/1.1 503 Down\r\n\r\n", CLOSE], 0, &["GET HTTP Down"]),
