@@ -115,6 +115,9 @@ impl Behavior {
     pub(crate) const EXPOSED_LOOPBACK: Self = Self::since(8);
     /// Beside a test, a server is restarted if it exits during a start that a fault has disturbed.
     pub(crate) const RETRIED_STARTS: Self = Self::since(8);
+    /// A known protocol decides where its requests and replies end, and which replies are errors.
+    /// Before, each write of a client was a request, and the server's next write was its reply.
+    pub(crate) const FRAMED_REQUESTS: Self = Self::since(8);
 
     const fn since(revision: u32) -> Self {
         assert!(revision <= LATEST, "new plans must have every behavior");

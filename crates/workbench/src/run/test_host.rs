@@ -39,7 +39,7 @@ use super::cluster::Cluster;
 use crate::plan::cluster_file::definition::TestOptions;
 use crate::plan::suite::{SuiteEnd, SuiteReport};
 use crate::plan::test::TestPlan;
-use crate::plan::{Kind, Plan};
+use crate::plan::{Behavior, Kind, Plan};
 use crate::workloads::test_program::CLOSED_PORT;
 use crate::workloads::test_program::completion::failures_entry;
 
@@ -93,6 +93,7 @@ impl TestHost {
             record: TestRecord::default(),
         };
         host.contact.borrow_mut().has_cases = plan.has_cases();
+        host.contact.borrow_mut().is_framing = plan.has(Behavior::FRAMED_REQUESTS);
         let (reports, mut in_flight) = (Rc::clone(&host.reports), BTreeMap::new());
         world.watch(move |message| match message.end {
             _ if *message.src != name => {}
