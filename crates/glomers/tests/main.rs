@@ -22,6 +22,7 @@ mod findings;
 mod generated_suites;
 mod histories;
 mod hostile;
+mod interleavings;
 mod isolation;
 mod make_test;
 mod network;

@@ -21,6 +21,8 @@ int tcp_connect(const struct addrinfo *address, int timeout_seconds);
 int tcp_listen(void);
 long http_call(const char *host, Request request, int timeout_seconds);
 _Noreturn void http_serve(long (*handle)(Request));
+// Serves on a free loopback port, as Go's httptest does. Calls to `host` then go to that port.
+void http_serve_in_thread(const char *host, long (*handle)(Request));
 
 // formats.c
 
@@ -67,3 +69,5 @@ bool has(const char *option);
 double now(void);
 void sleep_ms(int milliseconds);
 long random_id(void);
+// Ends the process as an uncaught exception does, without any further results.
+_Noreturn void crash(const char *message);

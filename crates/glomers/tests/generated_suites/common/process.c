@@ -1,7 +1,8 @@
-// The command line, the clock and random numbers.
+// The command line, the clock, random numbers and crashes.
 #include <assert.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 #include <time.h>
@@ -32,6 +33,11 @@ long random_id(void) {
     ssize_t size = getrandom(&bits, sizeof bits, 0);
     assert(size == sizeof bits);
     return 1000000000L + bits;
+}
+
+void crash(const char *message) {
+    fprintf(stderr, "fatal: %s\n", message);
+    abort();
 }
 
 int start_process(int argc, char **argv, Case cases[MAX_CASES]) {
