@@ -9,6 +9,5 @@ mod cases;
 mod choices;
 mod format;
 mod project;
-mod same_rows;
 mod seeds;
 mod shop;

@@ -42,14 +42,14 @@ impl Sweep {
         Ok(Self { verdict: verdict(&ended)?, rows, report: ended.stderr, results })
     }
 
-    /// A count below the key `coverage`, such as `batches/boots`.
+    /// A count below the key `coverage`, such as `planned-runs/tried`.
     pub(super) fn coverage(&self, path: &str) -> Result<u64, CommandError> {
         let count = self.results.pointer(&format!("/coverage/{path}"));
         count.and_then(Value::as_u64).ok_or(CommandError)
     }
 
-    /// The seeds after the batches. With [`POINTS`], they have each planned fault alone.
-    pub(super) fn single_seeds(&self) -> Result<Range<u64>, CommandError> {
+    /// The seeds after the plan. With [`POINTS`], they repeat each planned fault once.
+    pub(super) fn repeating_seeds(&self) -> Result<Range<u64>, CommandError> {
         let start = self.coverage("seeds-needed")?;
         Ok(start..start + self.coverage("planned-runs/known")?)
     }
@@ -63,9 +63,12 @@ impl Sweep {
 pub(super) struct Row {
     pub(super) name: Option<String>,
     pub(super) is_wrong: bool,
+    pub(super) cases: Vec<String>,
     pub(super) operation: Option<String>,
-    /// `none`, `part` or `twice`.
+    /// `none`, `part`, `twice` or `other`.
     pub(super) effect: Option<String>,
+    /// The table of each difference in the data.
+    pub(super) tables: Vec<String>,
     pub(super) seed: u64,
     /// The directory of the seed's run, relative to the project, if it is stored.
     pub(super) run: Option<String>,
@@ -74,11 +77,14 @@ pub(super) struct Row {
 impl Row {
     fn parse(row: &Value) -> Self {
         let text = |value: &Value| value.as_str().map(str::to_owned);
+        let differences = row["effect"]["differences"].as_array().into_iter().flatten();
         Self {
             name: text(&row["name"]),
             is_wrong: row["fate"] == "wrong",
+            cases: row["cases"].as_array().into_iter().flatten().filter_map(text).collect(),
             operation: text(&row["effect"]["operation"]),
             effect: text(&row["effect"]["extent"]),
+            tables: differences.filter_map(|difference| text(&difference["table"])).collect(),
             seed: row["seeds"][0].as_u64().expect("a row has a seed"),
             run: row["run"].as_str().map(|run| format!("store/test/{run}")),
         }
@@ -95,11 +101,16 @@ impl Program {
     /// Without virtual time, skips the calling test instead.
     pub(super) fn compile(name: &'static str) -> Option<Self> {
         let build = has_virtual_time().then(Sandbox::new)?;
-        let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/generated_suites");
+        let sources = sources();
         let files = [name, "common"].map(|folder| c_files(&sources, folder)).concat().join(" ");
-        compile(&sources, &format!("cc -o {} {files}", build.path().join(name).display()));
+        let program = build.path().join(name);
+        compile(&sources, &format!("cc -pthread -o {} {files}", program.display()));
         Some(Self { name, build })
     }
+}
+
+fn sources() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/generated_suites")
 }
 
 fn c_files(sources: &Path, folder: &str) -> Vec<String> {
@@ -131,6 +142,15 @@ impl Project {
 
     pub(super) fn path(&self) -> &Path {
         self.sandbox.path()
+    }
+
+    /// Copies the files of a folder of these tests into a folder of the project.
+    pub(super) fn copy_sources(&self, from: &str, to: &str) {
+        let entries = fs::read_dir(sources().join(from)).expect("readable").flatten();
+        for entry in entries.filter(|entry| entry.path().is_file()) {
+            let name = format!("{to}/{}", entry.file_name().to_string_lossy());
+            self.sandbox.write(&name, fs::read(entry.path()).expect("readable"));
+        }
     }
 
     /// Leaves the folder on disk, and returns its path.
@@ -175,6 +195,11 @@ impl Project {
         self.succeed(&format!("accept {}", rows.join(" ")))
     }
 
+    /// Accepts every difference in a table, or in one field of it.
+    pub(super) fn accept_data(&self, name: &str) -> Result<(), CommandError> {
+        self.succeed(&format!("accept --data {name}"))
+    }
+
     pub(super) fn keep(&self, row: &Row) -> Result<(), CommandError> {
         self.succeed(&format!("keep {} --max-seeds 2", row.run.as_ref().ok_or(CommandError)?))
     }
@@ -183,7 +208,8 @@ impl Project {
         verdict(&self.glomers(&format!("replay {folder}")))
     }
 
-    fn sweep_with(&self, options: &str) -> Ended {
+    /// Sweeps with exactly these options, and may end without a verdict.
+    pub(super) fn sweep_with(&self, options: &str) -> Ended {
         self.glomers(&format!("sweep cluster.toml -j {} {options}", self.jobs))
     }
 

@@ -18,7 +18,7 @@ const KEEP_FOLDERS: &str = "GLOMERS_KEEP_FOLDERS";
 pub(super) fn check_each<Scenario: Debug, Pass: Debug + Ord, Violation: Debug + Ord>(
     program: &Program,
     seeds: Range<u64>,
-    generate: fn(u64) -> Scenario,
+    generate: impl Fn(u64) -> Scenario,
     check: impl Fn(&Project, &Scenario) -> Result<Pass, Violation>,
 ) -> Vec<Pass> {
     let mut counts = BTreeMap::<_, u64>::new();

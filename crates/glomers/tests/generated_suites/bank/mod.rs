@@ -7,15 +7,15 @@
 //!
 //! The programs' own logs decide whether a test has seen a bug, so the oracle needs no judge.
 
-mod batches;
 mod scenario;
+mod special_cases;
 
 use std::fs;
 use std::ops::Range;
 
 use self::scenario::{BUGS, Bug, Scenario};
 use super::project::{CommandError, Program, Project, Row, Sweep, Verdict};
-use super::{cases, same_rows, seeds};
+use super::{cases, seeds};
 
 const DEFAULT_SEEDS: Range<u64> = 0..BUGS.len() as u64;
 
@@ -57,18 +57,9 @@ fn no_variation_of_a_suite_causes_a_wrong_verdict() {
     assert!(has_kept || seeds != DEFAULT_SEEDS, "no seed has checked a regression test");
 }
 
-#[test]
-#[ignore = "takes long"]
-fn batches_and_single_faults_give_the_same_rows() {
-    // The first round begins with kills, whose plan is too long for a default seed.
-    let generate = |seed| Scenario::generate(seed + BUGS.len() as u64);
-    same_rows::check_each("bank", generate, Scenario::cluster_file);
-}
-
 fn check(project: &Project, scenario: &Scenario) -> Result<Pass, Violation> {
     project.configure(&scenario.cluster_file());
-    let (seeds, options) = (scenario.sweep_seeds(), scenario.sweep_options());
-    let sweep = project.sweep(seeds, &format!("-x {options}"))?;
+    let sweep = project.sweep(None, &format!("-x {}", scenario.sweep_options()))?;
     match (scenario.bug, sweep.verdict) {
         (Some(bug), _) => check_bug(project, scenario, bug, sweep),
         (None, Verdict::Valid) => Ok(Pass::CorrectServiceIsValid),
@@ -83,8 +74,8 @@ fn check_bug(
     bug: Bug,
     mut sweep: Sweep,
 ) -> Result<Pass, Violation> {
-    let batches = scenario.sweep_seeds().unwrap_or(0..sweep.coverage("seeds-needed")?);
-    let seeds = Vec::from_iter(sweep.rows.iter().map(|row| row.seed).chain(batches));
+    let plan = 0..sweep.coverage("seeds-needed")?;
+    let seeds = Vec::from_iter(sweep.rows.iter().map(|row| row.seed).chain(plan));
     // A row about something else must not count as finding the bug.
     sweep.rows.retain(|row| row.run.as_ref().is_some_and(|run| has_seen(project, bug, run)));
     if sweep.rows.is_empty() && first_seed_to_see(project, scenario, bug, &seeds)? == Verdict::Valid

@@ -2,7 +2,6 @@
 //! variants as its arguments.
 
 use std::collections::BTreeSet;
-use std::ops::Range;
 
 use crate::generated_suites::choices::Choices;
 use crate::generated_suites::format::Format;
@@ -53,8 +52,10 @@ impl Bug {
 enum Variation {
     /// The cluster file has the key `case`.
     CaseKey,
-    /// The API runs in the test's own process.
+    /// The test calls the API's functions.
     Library,
+    /// The API runs in the test's process, and serves on a loopback port.
+    Loopback,
     ApiRetries,
     TestRetries,
     /// The test stops waiting for a reply. Otherwise only the suite's timeout ends a hang.
@@ -71,6 +72,18 @@ enum Variation {
     RandomData,
     /// All failed requests have the same message.
     OneMessage,
+    /// Failed requests and wrong answers all have one message, as with `assertTrue`.
+    BareAssertions,
+    /// All cases and executions use one account, and read its balance first.
+    FixedKeys,
+    /// The suite aborts at its first failed request.
+    Crash,
+    /// The body of a request follows the server's `100 Continue`.
+    ExpectContinue,
+    /// Each attempt of a request has a new multipart boundary.
+    Multipart,
+    /// Each attempt of a request has the current time in its body.
+    TimeInBody,
     /// Names have spaces and parentheses, where the format allows them.
     Punctuation,
     /// The name of one case is a prefix of all others.
@@ -81,7 +94,7 @@ enum Variation {
 
 impl Variation {
     /// Each of these is in half of the seeds.
-    const RANDOM: [Self; 13] = [
+    const COMMON: [Self; 13] = [
         Self::CaseKey,
         Self::Library,
         Self::ApiRetries,
@@ -95,6 +108,17 @@ impl Variation {
         Self::OneMessage,
         Self::Punctuation,
         Self::PrefixNames,
+    ];
+
+    /// Each of these is in a quarter of the seeds, since most of them disable common ones.
+    const RARE: [Self; 7] = [
+        Self::Loopback,
+        Self::BareAssertions,
+        Self::FixedKeys,
+        Self::Crash,
+        Self::ExpectContinue,
+        Self::Multipart,
+        Self::TimeInBody,
     ];
 }
 
@@ -157,18 +181,20 @@ impl Scenario {
         // Each round has every bug, and pairs it with the next format.
         let (round, index) = (seed as usize / BUGS.len(), seed as usize % BUGS.len());
         let bug = BUGS[index];
-        let variations = Variation::RANDOM.into_iter();
+        let common = Variation::COMMON.into_iter().filter(|it| choices.one_in(2, it));
+        let rare = Variation::RARE.into_iter().filter(|it| choices.one_in(4, it));
         let mut scenario = Self {
             bug,
             format: Format::ALL[(round + index) % Format::ALL.len()],
             cases: choose_cases(choices, bug),
-            variations: variations.filter(|variation| choices.one_in(2, variation)).collect(),
+            variations: common.chain(rare).collect(),
             faults: match choices.number("faults") % 10 {
                 0 => Faults::AllStrategies,
                 1 => Faults::Kills,
                 _ => Faults::Resets,
             },
-            is_kept: bug.is_some() && choices.one_in(3, "keep"),
+            // Only a wrong row is kept, and a doubled deposit reliably gets one.
+            is_kept: bug == Some(Bug::Doubled) || bug.is_some() && choices.one_in(4, "keep"),
         };
         scenario.keep_variations_harmless();
         scenario.expose_bug();
@@ -181,8 +207,14 @@ impl Scenario {
             self.variations.insert(Variation::RequestTimeout);
         }
         // Only a server's error is visible as a failed request.
-        if self.cases.contains(&Case::Health) {
+        if self.cases.contains(&Case::Health) || self.has(Variation::Loopback) {
             self.variations.remove(&Variation::Library);
+        }
+        // A case on a fixed account needs a fresh balance, and no late or concurrent write.
+        if self.faults != Faults::Resets {
+            self.variations.remove(&Variation::FixedKeys);
+        } else if self.has(Variation::FixedKeys) {
+            self.variations.remove(&Variation::Polling);
         }
     }
 
@@ -192,14 +224,24 @@ impl Scenario {
             Some(Bug::Doubled | Bug::Lost) if !self.has(Variation::TestRetries) => {
                 self.variations.insert(Variation::ApiRetries);
             }
-            // A library recovers with the next execution. Its default value for a failed read
-            // counts as an interruption, which is a documented limitation.
-            Some(Bug::NoRecovery | Bug::SwallowedError) => {
+            // The assertion follows a failed request.
+            Some(Bug::HalfDone) => {
+                self.variations.remove(&Variation::Crash);
+            }
+            // Code in the test's process recovers with the next execution.
+            Some(Bug::NoRecovery) => {
+                self.variations.remove(&Variation::Library);
+                self.variations.remove(&Variation::Loopback);
+            }
+            // A library's default value for a failed read counts as an interruption, which is a
+            // documented limitation.
+            Some(Bug::SwallowedError) => {
                 self.variations.remove(&Variation::Library);
             }
-            // A library hangs only if the same execution calls it again.
-            Some(Bug::Hang) if self.has(Variation::Library) => {
+            // Code in the test's process hangs only if the same execution calls it again.
+            Some(Bug::Hang) if self.is_in_test_process() => {
                 self.variations.remove(&Variation::CaseKey);
+                self.variations.remove(&Variation::Crash);
                 self.cases.retain(|case| *case != Case::Balance);
                 self.cases.push(Case::Balance);
             }
@@ -209,6 +251,10 @@ impl Scenario {
 
     fn has(&self, variation: Variation) -> bool {
         self.variations.contains(&variation)
+    }
+
+    fn is_in_test_process(&self) -> bool {
+        self.has(Variation::Library) || self.has(Variation::Loopback)
     }
 
     pub(super) fn fixed(&self) -> Self {
@@ -221,21 +267,12 @@ impl Scenario {
         changed
     }
 
-    /// Enough batches to lose a write's request and its reply, or `None` for a whole sweep.
-    pub(super) fn sweep_seeds(&self) -> Option<Range<u64>> {
-        match self.faults {
-            Faults::Resets if self.bug.is_some() => Some(0..2),
-            Faults::Kills => Some(0..4),
-            Faults::Resets | Faults::AllStrategies => None,
-        }
-    }
-
     pub(super) fn sweep_options(&self) -> &'static str {
         if self.faults == Faults::AllStrategies { "" } else { POINTS }
     }
 
     pub(super) fn cluster_file(&self) -> String {
-        let api = if self.has(Variation::Library) { String::new() } else { self.host_table("api") };
+        let api = if self.is_in_test_process() { String::new() } else { self.host_table("api") };
         format!("version = 4\n{}{api}{}", self.host_table("store"), self.test_table())
     }
 

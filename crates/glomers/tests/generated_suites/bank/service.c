@@ -68,6 +68,14 @@ void run_store(void) {
     http_serve(handle_store);
 }
 
+int print_state(void) {
+    int file = open("ledger", O_RDONLY);
+    if (file < 0) err(1, "can't open the ledger");
+    for (Entry entry; read(file, &entry, sizeof entry) == sizeof entry;)
+        printf("entries %s %ld %ld\n", entry.account, entry.balance, entry.savings);
+    return 0;
+}
+
 // When a request to the store last failed, or 0.
 static double last_error_time;
 static int error_count;

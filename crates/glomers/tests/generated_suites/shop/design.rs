@@ -16,6 +16,14 @@ pub(super) enum Design {
     LostJob,
     /// Like `DriverRetry`, but the counter expires before the recovery ends.
     ExpiringCount,
+    /// The test retries its request, and the application does not recognize the retry.
+    ClientRetry,
+    /// The application stores a default price if it can't read the real one.
+    SwallowedRead,
+    /// The application retries a charge with a new key, at a test double that never syncs.
+    DoubleCharge,
+    /// The driver retries a write that adds an hour to a time in the future.
+    ExtendedTwice,
 
     /// Two writes with one commit.
     Transaction,
@@ -31,10 +39,18 @@ pub(super) enum Design {
     Lock,
     /// The test retries its request, and the application commits a key with the write.
     IdempotencyKey,
+    /// Like `SwallowedRead`, but the request fails with the read.
+    CheckedRead,
+    /// Like `DoubleCharge`, but the retry has the key of the first attempt.
+    KeyedCharge,
+    /// The driver retries a write that sets a time to an hour from now.
+    Renewal,
+    /// Three commits. After an error, a worker finishes the request within 45 seconds.
+    Reconciler,
 }
 
 impl Design {
-    pub(super) const BUGS: [Self; 7] = [
+    pub(super) const BUGS: [Self; 11] = [
         Self::NoTransaction,
         Self::DriverRetry,
         Self::ApplicationRetry,
@@ -42,17 +58,25 @@ impl Design {
         Self::RepeatedJob,
         Self::LostJob,
         Self::ExpiringCount,
+        Self::ClientRetry,
+        Self::SwallowedRead,
+        Self::DoubleCharge,
+        Self::ExtendedTwice,
     ];
 
     /// Correct designs whose traffic under a fault resembles that of a bug.
-    pub(super) const LOOK_ALIKES: [Self; 7] = [
+    pub(super) const LOOK_ALIKES: [Self; 11] = [
         Self::Transaction,
-        Self::Compensation,
-        Self::IdempotencyKey,
-        Self::Lock,
         Self::IdempotentRetry,
+        Self::Compensation,
+        Self::Lock,
         Self::Outbox,
+        Self::Reconciler,
         Self::TimestampRetry,
+        Self::IdempotencyKey,
+        Self::CheckedRead,
+        Self::KeyedCharge,
+        Self::Renewal,
     ];
 
     pub(super) fn is_bug(self) -> bool {
@@ -66,26 +90,50 @@ impl Design {
             Self::DriverRetry
             | Self::ApplicationRetry
             | Self::RepeatedJob
-            | Self::ExpiringCount => &["twice"],
+            | Self::ExpiringCount
+            | Self::ClientRetry
+            | Self::DoubleCharge => &["twice"],
             Self::SwallowedError => &["none"],
             // The job has no effect, which leaves its request half done.
             Self::LostJob => &["none", "part"],
+            Self::SwallowedRead => &["other"],
+            // The data alone does not show that the later time comes from a repetition.
+            Self::ExtendedTwice => &["twice", "other"],
             _ => &[],
         }
     }
 
-    pub(super) fn has_job(self) -> bool {
-        matches!(self, Self::RepeatedJob | Self::LostJob | Self::Outbox)
+    /// Whether its bug shows only in a whole request, and not as a repeated or a missing write.
+    pub(super) fn needs_request(self) -> bool {
+        matches!(self, Self::NoTransaction | Self::SwallowedRead)
     }
 
-    /// The number of its commits without faults.
-    pub(super) fn commits(self) -> u64 {
-        match self {
-            Self::NoTransaction | Self::RepeatedJob | Self::LostJob | Self::Outbox | Self::Lock => {
-                3
-            }
-            Self::Compensation => 2,
-            _ => 1,
-        }
+    pub(super) fn has_worker(self) -> bool {
+        matches!(self, Self::RepeatedJob | Self::LostJob | Self::Outbox | Self::Reconciler)
+    }
+
+    pub(super) fn has_provider(self) -> bool {
+        matches!(self, Self::DoubleCharge | Self::KeyedCharge)
+    }
+
+    pub(super) fn has_expiring_record(self) -> bool {
+        matches!(self, Self::ExpiringCount | Self::Lock)
+    }
+
+    /// Whether its count is still 1 after a second request for the same account.
+    pub(super) fn is_idempotent(self) -> bool {
+        matches!(
+            self,
+            Self::SwallowedError
+                | Self::SwallowedRead
+                | Self::IdempotentRetry
+                | Self::TimestampRetry
+                | Self::Outbox
+                | Self::IdempotencyKey
+                | Self::CheckedRead
+                | Self::KeyedCharge
+                | Self::Renewal
+                | Self::Reconciler
+        )
     }
 }

@@ -1,23 +1,29 @@
 //! Sweeps a service with one or two bugs that damage its data, and a correct operation that
-//! resembles them. Whether or not an assertion sees a bug:
+//! resembles them. In every variation, and whether or not an assertion sees a bug:
 //!
-//! - each bug has one row, which names its operation and its effect, and nothing else has a row,
-//! - a row is wrong if an assertion sees its bug, and otherwise needs review,
+//! - each bug has a row, and nothing else has one,
+//! - a row names its bug's operation and effect, and shows differences only in that bug's tables,
+//! - a bug has a wrong row if an assertion sees it, and otherwise needs review,
 //! - once the rows are accepted, other seeds are valid, even after an edit, and
 //! - the accepted rows hide no new bug.
 //!
 //! The expected rows follow from the design of each operation, so the oracle needs no judge.
 
+mod cluster_file;
 mod design;
+mod oracle;
 mod scenario;
 mod state_command;
+mod store;
+mod variation;
 
-use std::ops::Range;
-
-use self::design::Design;
-use self::scenario::{Acceptance, Operation, ROUND, Scenario};
-use super::project::{CommandError, POINTS, Program, Project, Row, Sweep, Verdict};
-use super::{cases, same_rows, seeds};
+use self::cluster_file::cluster_file;
+use self::oracle::{Mismatch, compare};
+use self::scenario::{Acceptance, ROUND, Scenario};
+use self::store::Store;
+use self::variation::ACCESS_LOG;
+use super::project::{CommandError, Program, Project, Row, Sweep};
+use super::{cases, seeds};
 
 /// A result that violates no property.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -42,37 +48,35 @@ impl From<CommandError> for Violation {
     }
 }
 
-/// A difference between a sweep's rows and the service's bugs.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Mismatch {
-    NoRow(Design),
-    SeveralRows(Design),
-    OtherEffect(Design),
-    SeenBugNeedsReview(Design),
-    UnseenBugIsWrong(Design),
-    /// With the design of the operation that the row names, if any.
-    ExtraRow(Option<Design>),
-    VerdictContradictsRows,
+#[test]
+#[ignore = "takes long"]
+fn each_bug_has_a_row_that_hides_no_other_bug() {
+    check_seeds(Store::Builtin, ROUND as u64);
+}
+
+/// The second seed has TLS.
+#[test]
+#[ignore = "needs PostgreSQL, OpenSSL and Python"]
+fn each_bug_has_a_row_on_postgresql() {
+    check_seeds(Store::PostgreSql, 2);
 }
 
 #[test]
-#[ignore = "takes long"]
-fn each_bug_has_one_row_that_hides_no_other_bug() {
-    let Some(shop) = Program::compile("shop") else { return };
-    seeds::check_each(&shop, cases::numbers(ROUND as u64), Scenario::generate, check);
+#[ignore = "needs Redis and Python"]
+fn each_bug_has_a_row_on_redis() {
+    check_seeds(Store::Redis, 1);
 }
 
-#[test]
-#[ignore = "takes long"]
-fn batches_and_single_faults_give_the_same_rows() {
-    let generate = |seed: u64| {
-        let scenario = Scenario::generate(seed);
-        if seed.is_multiple_of(4) { scenario.fixed() } else { scenario }
-    };
-    same_rows::check_each("shop", generate, Scenario::cluster_file);
+fn check_seeds(store: Store, default_count: u64) {
+    let Some(shop) = Program::compile("shop").filter(|_| store.is_installed()) else { return };
+    let generate = |seed| Scenario::generate(store, seed);
+    seeds::check_each(&shop, cases::numbers(default_count), generate, check);
 }
 
 fn check(project: &Project, scenario: &Scenario) -> Result<Pass, Violation> {
+    if scenario.store != Store::Builtin {
+        project.copy_sources("shop/python", "python");
+    }
     let mut bugs = scenario.operations.clone();
     bugs.retain(|operation| operation.design.is_bug());
     let first = sweep(project, scenario)?;
@@ -93,17 +97,22 @@ fn check(project: &Project, scenario: &Scenario) -> Result<Pass, Violation> {
     Ok(Pass::RowsMatchAndHideNothing)
 }
 
+/// Sweeps the whole plan. As its user would, it accepts an access log that a row shows, and then
+/// sweeps again.
 fn sweep(project: &Project, scenario: &Scenario) -> Result<Sweep, CommandError> {
-    project.configure(&scenario.cluster_file());
-    project.sweep(scenario.sweep_seeds(), scenario.sweep_options())
+    project.configure(&cluster_file(scenario));
+    let sweep = project.sweep(None, scenario.sweep_options())?;
+    let mut tables = sweep.rows.iter().flat_map(|row| &row.tables);
+    let Some(log) = tables.find(|table| table.contains(ACCESS_LOG)) else { return Ok(sweep) };
+    project.accept_data(log)?;
+    project.sweep(None, scenario.sweep_options())
 }
 
-/// Sweeps single faults in their second cycle, since the suspects of batches run in the first.
+/// Sweeps the seeds after the plan, which repeat its faults.
 fn sweep_other_seeds(project: &Project, scenario: &Scenario) -> Result<Sweep, CommandError> {
-    project.configure(&scenario.cluster_file());
+    project.configure(&cluster_file(scenario));
     let options = scenario.sweep_options();
-    let Range { start, end } = project.sweep(0..1, options)?.single_seeds()?;
-    project.sweep(end..end + scenario.fault_limit().unwrap_or(end - start), options)
+    project.sweep(project.sweep(0..1, options)?.repeating_seeds()?, options)
 }
 
 fn accept_all(project: &Project, rows: &[Row], is_by_name: bool) -> Result<(), CommandError> {
@@ -113,74 +122,4 @@ fn accept_all(project: &Project, rows: &[Row], is_by_name: bool) -> Result<(), C
         (1..=rows.len()).map(|number| number.to_string()).collect()
     };
     project.accept(&words)
-}
-
-fn compare(scenario: &Scenario, sweep: &Sweep, bugs: &[Operation]) -> Result<(), Vec<Mismatch>> {
-    let mut mismatches = Vec::new();
-    let mut rest = Vec::from_iter(&sweep.rows);
-    for bug in bugs {
-        let own: Vec<_>;
-        (own, rest) = rest.into_iter().partition(|row| is_about(scenario, row, bug));
-        mismatches.extend(compare_bug(scenario, bug, &own));
-    }
-    for row in rest {
-        let named = scenario.operations.iter().find(|operation| is_about(scenario, row, operation));
-        mismatches.push(Mismatch::ExtraRow(named.map(|operation| operation.design)));
-    }
-    if sweep.verdict != verdict_of(&sweep.rows) {
-        mismatches.push(Mismatch::VerdictContradictsRows);
-    }
-    if mismatches.is_empty() { Ok(()) } else { Err(mismatches) }
-}
-
-/// A row names the route. For a worker or a library, it may name a write to the route's tables.
-fn is_about(scenario: &Scenario, row: &Row, operation: &Operation) -> bool {
-    let Some(named) = &row.operation else { return false };
-    if scenario.is_library() || operation.design.has_job() {
-        named.contains(operation.name)
-    } else {
-        *named == format!("POST /{}/*", operation.name)
-    }
-}
-
-fn compare_bug(scenario: &Scenario, bug: &Operation, rows: &[&Row]) -> Option<Mismatch> {
-    let design = bug.design;
-    // A library that ignores an error has the same traffic as a fixture that does.
-    let is_provable = !(scenario.is_library() && design == Design::SwallowedError);
-    let is_expected = |effect: &str| design.effects().contains(&effect);
-    match rows {
-        [] => Some(Mismatch::NoRow(design)),
-        [_, _, ..] => Some(Mismatch::SeveralRows(design)),
-        [row] if !row.effect.as_deref().is_some_and(is_expected) => {
-            Some(Mismatch::OtherEffect(design))
-        }
-        [row] if bug.is_asserted && is_provable && !row.is_wrong => {
-            Some(Mismatch::SeenBugNeedsReview(design))
-        }
-        [row] if !bug.is_asserted && row.is_wrong => Some(Mismatch::UnseenBugIsWrong(design)),
-        [_] => None,
-    }
-}
-
-fn verdict_of(rows: &[Row]) -> Verdict {
-    match rows {
-        [] => Verdict::Valid,
-        _ if rows.iter().any(|row| row.is_wrong) => Verdict::Invalid,
-        _ => Verdict::Unknown,
-    }
-}
-
-#[test]
-fn a_teardown_does_not_make_each_interrupted_case_run_alone() -> Result<(), CommandError> {
-    let Some(project) = Program::compile("shop").as_ref().map(Project::new) else { return Ok(()) };
-    let options = "Flush Transaction=orders Transaction=refunds";
-    let keys = "ready.log = 'listening'\nfaults = ['reset']";
-    let host = |role| format!("[host.{role}]\nrun = './shop {role} {options}'\n{keys}\n");
-    let test = format!("[test]\nrun = './shop suite {options} Tap'");
-    project.configure(&format!("version = 4\n{}{}{test}", host("store"), host("api")));
-    let sweep = project.sweep(None, POINTS)?;
-    assert_eq!(sweep.verdict, Verdict::Valid, "{}", sweep.report);
-    let [cleared, alone] = ["batches/cleared", "batches/alone"].map(|key| sweep.coverage(key));
-    assert!(cleared? > alone?, "{}", sweep.report);
-    Ok(())
 }

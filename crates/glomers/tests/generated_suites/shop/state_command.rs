@@ -3,56 +3,64 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::cluster_file::{cluster_file_with_store, server};
 use super::design::Design;
 use super::scenario::Scenario;
-use crate::generated_suites::project::{Program, Project, Sweep, Verdict};
+use crate::generated_suites::project::{POINTS, Program, Project, Sweep, Verdict};
 
-const STORE: &str = "run = './shop store'";
-const STATE: &str = "state = './shop state'";
+const STATE: &str = "./shop state";
 
 /// `driver.c` writes it into each record.
 const PRIVATE_VALUE: &[u8] = b"Wilhelmina";
-
-/// Loses the only write of a design, and then its reply.
-fn sweep(project: &Project, design: Design, store_keys: &[&str]) -> Sweep {
-    let scenario = Scenario::smallest(design);
-    project.configure(&scenario.cluster_file_with_store(&store_keys.join("\n")));
-    project.sweep(0..2, scenario.sweep_options()).expect("the sweep has a verdict")
-}
 
 fn new_project() -> Option<Project> {
     Program::compile("shop").as_ref().map(Project::new)
 }
 
+fn configure(project: &Project, design: Design, state: Option<&str>) {
+    let mut store = server("store", "./shop store");
+    if let Some(state) = state {
+        store += &format!("state = {state:?}\n");
+    }
+    project.configure(&cluster_file_with_store(&Scenario::smallest(design), store));
+}
+
+/// Loses the reply to the only write of a design, and then that write.
+fn sweep(project: &Project, design: Design, state: Option<&str>) -> Sweep {
+    configure(project, design, state);
+    project.sweep(0..2, POINTS).expect("the sweep has a verdict")
+}
+
 #[test]
-#[ignore = "takes long"]
-fn a_harmless_retry_needs_review_if_the_data_is_unknown() {
+fn a_state_that_fails_or_is_too_large_stops_the_probe() {
     let Some(project) = new_project() else { return };
-    let control = sweep(&project, Design::IdempotentRetry, &[STORE, STATE]);
+    let control = sweep(&project, Design::IdempotentRetry, Some(STATE));
     assert_eq!(control.verdict, Verdict::Valid, "{}", control.report);
-    for script in ["{here}/shop state; exit 1", "{here}/shop state; seq 50000", "echo constant"] {
-        let state = format!("state = \"sh -c '{script}'\"");
-        let sweep = sweep(&project, Design::IdempotentRetry, &[STORE, &state]);
-        let effects = Vec::from_iter(sweep.rows.iter().map(|row| row.effect.as_deref()));
-        assert_eq!(effects, [Some("twice")], "{script}\n{}", sweep.report);
-        assert_eq!(sweep.verdict, Verdict::Unknown, "{script}\n{}", sweep.report);
+    // The error must come from the output, so the command does not contain it.
+    for (ending, error) in [("echo no such $0 >&2; exit 1", "no such sh"), ("seq 60000", "lines")] {
+        let state = format!("sh -c '{{here}}/shop state; {ending}'");
+        configure(&project, Design::IdempotentRetry, Some(&state));
+        let ended = project.sweep_with(POINTS);
+        assert!(ended.code > Some(2), "{ending}\n{}{}", ended.stdout, ended.stderr);
+        ended.expect_noted(&["`state`", error]);
     }
 }
 
 #[test]
-fn the_report_mentions_a_store_whose_commits_are_not_judged() {
+fn a_store_whose_data_is_unknown_is_listed_as_not_judged() {
     let Some(project) = new_project() else { return };
-    let without_state = sweep(&project, Design::DriverRetry, &[STORE]).report;
-    assert!(without_state.contains("store, which has no key `state`"), "{without_state}");
-    let keys = ["run = './shop store NoSync'", STATE];
-    let without_syncs = sweep(&project, Design::DriverRetry, &keys).report;
-    assert!(without_syncs.contains("store, which shows no commits"), "{without_syncs}");
+    for state in [None, Some("echo constant")] {
+        let report = sweep(&project, Design::DriverRetry, state).report;
+        let (_, omissions) = report.split_once("not judged").expect(&report);
+        let omissions = omissions.split("\n\n").next().unwrap_or_default();
+        assert!(omissions.contains("store") && omissions.contains("`state`"), "{report}");
+    }
 }
 
 #[test]
 fn only_the_captured_payloads_have_the_data() {
     let Some(project) = new_project() else { return };
-    let sweep = sweep(&project, Design::DriverRetry, &[STORE, STATE]);
+    let sweep = sweep(&project, Design::DriverRetry, Some(STATE));
     assert_eq!(sweep.rows.len(), 1, "{}", sweep.report);
     project.sweep(0..2, "--strategy points --out results.jsonl").expect("it has a verdict");
     project.accept(&["1".to_owned()]).expect("the row exists");

@@ -1,12 +1,15 @@
-// A correct store of counters, which syncs each commit before it replies. A request is one line:
+// A correct store of counters. By default, it syncs each commit before it replies. A request is one
+// line:
 //
-//   VERB [TABLE:ACCOUNT EXPIRY_SECONDS 'OWNER']
+//   VERB [TABLE:ACCOUNT VALUE EXPIRY_SECONDS 'OWNER']
 //
 //   GET, INCR, DEL  read, increment or delete a record
-//   SET, TOUCH      set a record to 1; TOUCH also updates its timestamp
+//   SET, TOUCH      set a record to the value; TOUCH also updates its timestamp
+//   RENEW, EXTEND   are like SET, and make the record valid for an hour, or for one more hour
 //   INSERT          is like SET, but if the record exists, its whole transaction has no effect
 //   PEEK, POP       return an account of the table, or 0; POP also deletes its record
 //   BEGIN, COMMIT   enclose a transaction
+//   SAVEPOINT NAME  has no effect, and neither has RELEASE SAVEPOINT NAME
 //   FLUSH           restores the initial data
 //   DUMP            returns all records, and closes the connection
 #include <assert.h>
@@ -22,10 +25,12 @@
 #include "shop.h"
 
 enum { MAX_RECORDS = 4096, MAX_SESSIONS = 128, MAX_STATEMENTS = 2 };
+enum { HOUR = 3600, ARCHIVED_RECORDS = 2000 };
 
 typedef struct {
     char verb[WORD], table[WORD], owner[WORD];
-    long account;
+    long account, value;
+    long id, token; // For a new record. The store generates them.
     int expiry_seconds;
 } Statement;
 
@@ -38,8 +43,9 @@ typedef struct {
 
 typedef struct {
     char table[WORD], owner[WORD];
-    long account, value;
-    double updated, expires; // Both may be 0.
+    long account, value, id, token;
+    // Each of these may be 0. A record vanishes when it expires, but not when its validity ends.
+    double updated, valid_until, expires;
 } Record;
 
 typedef struct {
@@ -52,9 +58,13 @@ static Record records[MAX_RECORDS];
 static int record_count, log_file;
 static off_t log_size;
 
+// As in PostgreSQL, a statement uses up an ID even if its transaction never commits.
+static long last_id;
+
 static void reset_records(void) {
     records[0] = (Record){.table = "users", .account = 1, .value = 1, .updated = 1.7e9};
-    record_count = 1;
+    records[1] = (Record){.table = "prices", .account = 1, .value = 1};
+    record_count = 2;
 }
 
 static bool is_live(const Record *record, double time) {
@@ -73,7 +83,8 @@ static Record *find(const Statement *key, double time) {
 static Record *create(const Statement *statement, double time) {
     assert(record_count < MAX_RECORDS);
     Record *record = &records[record_count++];
-    *record = (Record){.account = statement->account};
+    *record = (Record){.account = statement->account, .id = statement->id};
+    record->token = statement->token;
     strcpy(record->table, statement->table);
     strcpy(record->owner, statement->owner);
     if (statement->expiry_seconds) record->expires = time + statement->expiry_seconds;
@@ -81,6 +92,16 @@ static Record *create(const Statement *statement, double time) {
 }
 
 static bool is_deletion(const char *verb) { return equal(verb, "DEL") || equal(verb, "POP"); }
+
+static void update(Record *record, const Statement *statement, double time) {
+    const char *verb = statement->verb;
+    record->value = statement->value + (equal(verb, "INCR") ? record->value : 0);
+    if (equal(verb, "TOUCH") || has("UpdatedAt")) record->updated = time;
+    if (equal(verb, "EXTEND"))
+        record->valid_until = (record->valid_until > time ? record->valid_until : time) + HOUR;
+    else if (equal(verb, "RENEW") || has("FutureExpiry"))
+        record->valid_until = time + HOUR;
+}
 
 static void apply(const Transaction *transaction) {
     double time = transaction->time;
@@ -92,23 +113,32 @@ static void apply(const Transaction *transaction) {
         } else if (is_deletion(statement->verb)) {
             record->value = 0;
         } else {
-            if (!record) record = create(statement, time);
-            record->value = equal(statement->verb, "INCR") ? record->value + 1 : 1;
-            if (equal(statement->verb, "TOUCH") || has("UpdatedAt")) record->updated = time;
+            update(record ? record : create(statement, time), statement, time);
         }
+        if (statement->id > last_id) last_id = statement->id;
     }
 }
 
+// With `UnloggedTables`, a change of a table with a suffix needs no sync.
+static bool needs_sync(const Transaction *transaction) {
+    if (has("NoSync")) return false;
+    for (int i = 0; i < transaction->count; i++)
+        if (!has("UnloggedTables") || !strchr(transaction->statements[i].table, '_')) return true;
+    return false;
+}
+
 // Returns whether the transaction was logged.
-static bool commit(Transaction transaction) {
+static bool commit(int client, Transaction transaction) {
     transaction.time = now();
     for (int i = 0; i < transaction.count; i++) {
         const Statement *statement = &transaction.statements[i];
         bool exists = find(statement, transaction.time);
         if (exists ? equal(statement->verb, "INSERT") : is_deletion(statement->verb)) return false;
     }
+    // This is a push message of RESP3.
+    if (has("Notice")) dprintf(client, ">1\r\n+committing\r\n");
     if (pwrite(log_file, &transaction, sizeof transaction, log_size) != sizeof transaction ||
-        (!has("NoSync") && fsync(log_file)))
+        (needs_sync(&transaction) && fsync(log_file)))
         err(1, "can't write the log");
     log_size += sizeof transaction;
     apply(&transaction);
@@ -133,37 +163,49 @@ static void print_time(FILE *output, double time) {
     else fprintf(output, " %s.%06d+00", text, (int)((time - seconds) * 1e6));
 }
 
+static void print_record(FILE *output, const Record *record) {
+    fprintf(output, "%s:%ld %ld '%s'", record->table, record->account, record->value,
+            record->owner);
+    if (has("SequenceIds")) fprintf(output, " %ld", record->id);
+    if (has("RandomIds")) fprintf(output, " %lx", record->token);
+    if (record->valid_until) print_time(output, record->valid_until);
+    if (record->updated) print_time(output, record->updated);
+    fputc('\n', output);
+}
+
 static void dump(int fd) {
     FILE *output = fdopen(dup(fd), "w");
     double time = now();
-    for (Record *record = records; record < records + record_count; record++) {
-        if (!is_live(record, time)) continue;
-        fprintf(output, "%s:%ld %ld '%s'", record->table, record->account, record->value,
-                record->owner);
-        if (record->updated) print_time(output, record->updated);
-        fputc('\n', output);
-    }
+    for (Record *record = records; record < records + record_count; record++)
+        if (is_live(record, time)) print_record(output, record);
+    // No request has the account of an archived record, so these need no memory.
+    int archived = has("LargeData") ? ARCHIVED_RECORDS : 0;
+    for (long id = 1; id <= archived; id++)
+        print_record(output, &(Record){"orders", "archive", 100000 + id, 1, -id, id});
     fclose(output);
 }
 
-static long evaluate(Session *session, Statement statement) {
+static long evaluate(int client, Session *session, Statement statement) {
     const Record *record = find(&statement, now());
     if (equal(statement.verb, "GET")) return record ? record->value : 0;
     if (equal(statement.verb, "PEEK")) return record ? record->account : 0;
+    if (equal(statement.verb, "SAVEPOINT") || equal(statement.verb, "RELEASE")) return 0;
     if (equal(statement.verb, "BEGIN")) {
         *session = (Session){.is_in_transaction = true};
         return 0;
     }
     if (equal(statement.verb, "COMMIT")) {
         session->is_in_transaction = false;
-        return commit(session->transaction);
+        return commit(client, session->transaction);
     }
+    statement.id = ++last_id;
+    if (has("RandomIds")) statement.token = random_id();
     if (session->is_in_transaction) {
         assert(session->transaction.count < MAX_STATEMENTS);
         session->transaction.statements[session->transaction.count++] = statement;
         return 0;
     }
-    if (!commit((Transaction){.statements = {statement}, .count = 1})) return 0;
+    if (!commit(client, (Transaction){.statements = {statement}, .count = 1})) return 0;
     return equal(statement.verb, "POP") ? record->account : 1;
 }
 
@@ -173,14 +215,14 @@ static bool serve(int fd, Session *session) {
     if (read(fd, session->input + size, TEXT - 1 - size) <= 0) return false;
     if (!strchr(session->input, '\n')) return true;
     Statement statement = {0};
-    sscanf(session->input, "%31s %31[^:]:%ld %d '%31[^']", statement.verb, statement.table,
-           &statement.account, &statement.expiry_seconds, statement.owner);
+    sscanf(session->input, "%31s %31[^:]:%ld %ld %d '%31[^']", statement.verb, statement.table,
+           &statement.account, &statement.value, &statement.expiry_seconds, statement.owner);
     memset(session->input, 0, TEXT);
     if (equal(statement.verb, "DUMP")) {
         dump(fd);
         return false;
     }
-    return dprintf(fd, ":%ld\r\n", evaluate(session, statement)) > 0;
+    return dprintf(fd, ":%ld\r\n", evaluate(fd, session, statement)) > 0;
 }
 
 void run_store(void) {

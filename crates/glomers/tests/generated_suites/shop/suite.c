@@ -1,26 +1,33 @@
 // The test cases and their runner. A case without assertions fails only if a request fails.
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "shop.h"
 
 // A worker has the time to try a job twice.
 enum { JOB_WAIT_MS = 1600, RETRIES = 2, POLLS = 4 };
 
+enum { FIRST_FIXED_ACCOUNT = 100 };
+
 static Format format;
 
-// Each case has a new account, so it never depends on another one.
+// Each case has its own account, which is new in each execution unless the keys are fixed.
 static char account[WORD];
 
 // Where a failure is recorded: in the body or the teardown of the current case.
 static Failure *current_failure;
 
 static void fail(int line, bool is_assertion, const char *text) {
-    *current_failure = (Failure){.is_assertion = is_assertion, .line = line + has("Edited")};
-    snprintf(current_failure->message, TEXT, "account %s: %s", account, text);
+    bool is_bare = has("BareAssertions");
+    *current_failure = (Failure){.is_assertion = is_assertion || is_bare};
+    current_failure->line = line + has("Edited");
+    if (is_bare) snprintf(current_failure->message, TEXT, "False is not true");
+    else snprintf(current_failure->message, TEXT, "account %s: %s", account, text);
     if (format.fail) format.fail(current_failure->line, current_failure->message);
 }
 
 static bool require_success(int line, long result) {
+    if (result < 0 && has("Crash")) crash("the request failed");
     if (result < 0) fail(line, false, "the request failed");
     return result >= 0;
 }
@@ -37,9 +44,10 @@ static long call(const char *table, long id) {
 }
 
 static long post(const Case *test) {
-    long id = random_id(), result = call(test->name, id);
-    for (int i = 0; i < RETRIES && result < 0 && equal(test->kind, "IdempotencyKey"); i++)
-        result = call(test->name, id);
+    bool retries = equal(test->kind, "IdempotencyKey") || equal(test->kind, "ClientRetry");
+    long id = has("FixedKeys") ? atol(account) : random_id();
+    long result = call(test->name, id);
+    for (int i = 0; i < RETRIES && result < 0 && retries; i++) result = call(test->name, id);
     return result;
 }
 
@@ -64,8 +72,11 @@ static bool has_assertions(const Case *test) {
     return has(option);
 }
 
-static long set_up(void) {
-    snprintf(account, WORD, "%ld", random_id());
+static long set_up(const Case *test) {
+    long fixed = FIRST_FIXED_ACCOUNT + (test->name[0] - 'a');
+    snprintf(account, WORD, "%ld", has("FixedKeys") ? fixed : random_id());
+    // The case does not wait for this job, which is still queued during its own request.
+    if (has("BackgroundJobs") && call("signups", random_id()) < 0) return UNAVAILABLE;
     if (!has("Fixture")) return 0;
     return execute_with_retries((Request){"credits", account}, (Command){"INCR"});
 }
@@ -88,7 +99,7 @@ static void run_case(Case *test) {
     double start = now();
     if (format.begin_case) format.begin_case(test->name);
     current_failure = &attempt->body;
-    if (require_success(__LINE__, set_up())) run_body(test);
+    if (require_success(__LINE__, set_up(test))) run_body(test);
     attempt->body_seconds = now() - start;
     current_failure = &attempt->teardown;
     require_success(__LINE__, tear_down());
@@ -97,6 +108,7 @@ static void run_case(Case *test) {
 }
 
 int run_suite(void) {
+    if (has("Loopback")) http_serve_in_thread("api", handle_api);
     format = chosen_format();
     if (format.begin_suite) format.begin_suite();
     int failed = 0;
