@@ -51,8 +51,8 @@ pub(super) enum Design {
 
 impl Design {
     pub(super) const BUGS: [Self; 11] = [
-        Self::NoTransaction,
         Self::DriverRetry,
+        Self::NoTransaction,
         Self::ApplicationRetry,
         Self::SwallowedError,
         Self::RepeatedJob,
@@ -66,8 +66,8 @@ impl Design {
 
     /// Correct designs whose traffic under a fault resembles that of a bug.
     pub(super) const LOOK_ALIKES: [Self; 11] = [
-        Self::Transaction,
         Self::IdempotentRetry,
+        Self::Transaction,
         Self::Compensation,
         Self::Lock,
         Self::Outbox,

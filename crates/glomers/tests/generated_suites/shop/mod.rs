@@ -54,11 +54,11 @@ fn each_bug_has_a_row_that_hides_no_other_bug() {
     check_seeds(Store::Builtin, ROUND as u64);
 }
 
-/// The second seed has TLS.
+/// The first seed has TLS.
 #[test]
 #[ignore = "needs PostgreSQL, OpenSSL and Python"]
 fn each_bug_has_a_row_on_postgresql() {
-    check_seeds(Store::PostgreSql, 2);
+    check_seeds(Store::PostgreSql, 1);
 }
 
 #[test]

@@ -7,7 +7,9 @@
 // An expiry is shorter than the time that a sweep allows for a recovery.
 enum { EXPIRY_SECONDS = 5, BACKOFF_MS = 100, POLL_INTERVAL_MS = 700 };
 
-// The reconciler needs much longer than that time.
+enum { POLLS_PER_HEARTBEAT = 6 };
+
+// The reconciler needs much longer than a sweep allows for a recovery.
 enum { RECONCILE_INTERVAL_SECONDS = 45 };
 
 // The price in the store is 1.
@@ -205,8 +207,9 @@ long handle_api(Request request) {
 }
 
 void run_worker(void) {
-    for (;; sleep_ms(POLL_INTERVAL_MS)) {
-        if (has("Heartbeat")) retry_increment((Request){"heartbeats", "1"});
+    for (long polls = 0;; polls++, sleep_ms(POLL_INTERVAL_MS)) {
+        if (has("Heartbeat") && polls % POLLS_PER_HEARTBEAT == 0)
+            retry_increment((Request){"heartbeats", "1"});
         if (has("BackgroundJobs")) work_exactly_once((Request){"signups"});
         for (int i = 0; i < case_count; i++) {
             const Design *design = find_design(cases[i].kind);

@@ -25,7 +25,7 @@
 #include "shop.h"
 
 enum { MAX_RECORDS = 4096, MAX_SESSIONS = 128, MAX_STATEMENTS = 2 };
-enum { HOUR = 3600, ARCHIVED_RECORDS = 2000 };
+enum { HOUR = 3600, ARCHIVED_RECORDS = 500 };
 
 typedef struct {
     char verb[WORD], table[WORD], owner[WORD];

@@ -53,7 +53,7 @@ pub(super) enum Variation {
     NoSync,
     /// Only the main table of each operation is synced.
     UnloggedTables,
-    /// The table `orders` begins with 2,000 records.
+    /// The table `orders` begins with 500 records.
     LargeData,
     /// Each record has an ID from a sequence, which failed attempts also advance.
     SequenceIds,
@@ -76,8 +76,8 @@ impl Variation {
     /// The variations that seeds choose. In each round, the seed with the index `i` has at least
     /// those of group `i`, which are the likeliest to hide its bug.
     pub(super) const GROUPS: [&[Self]; 11] = [
-        &[Self::Loopback, Self::Savepoints, Self::UnloggedTables, Self::LargeData],
-        &[Self::Notice, Self::SharedTable, Self::Tls],
+        &[Self::Notice, Self::SharedTable, Self::Tls, Self::LargeData],
+        &[Self::Loopback, Self::Savepoints, Self::UnloggedTables],
         &[Self::SequenceIds, Self::BareAssertions, Self::CaseKey],
         &[Self::FixedKeys, Self::LastSeen, Self::Flush],
         &[Self::NoSync, Self::RandomIds],

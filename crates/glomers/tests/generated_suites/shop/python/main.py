@@ -1,5 +1,6 @@
 """The shop's API and worker for a real store. The suite and the provider remain those in C."""
 
+import itertools
 import time
 from contextlib import suppress
 from http.server import BaseHTTPRequestHandler
@@ -10,6 +11,7 @@ from options import OPERATIONS, ROLE, STORE, has
 from store import Store, Unavailable, Write
 
 POLL_INTERVAL_SECONDS = 0.7
+POLLS_PER_HEARTBEAT = 6
 
 ROUTES = {operation: DESIGNS[design] for operation, design in OPERATIONS.items()}
 if has("BackgroundJobs"):
@@ -91,8 +93,8 @@ def run_api(store: Store) -> None:
 
 def run_worker(store: Store) -> None:
     last_polls = dict.fromkeys(ROUTES, time.monotonic())
-    while True:
-        if has("Heartbeat"):
+    for polls in itertools.count():
+        if has("Heartbeat") and polls % POLLS_PER_HEARTBEAT == 0:
             with suppress(Unavailable):
                 retry_increment(Request(store, "heartbeats", 1))
         for operation, design in ROUTES.items():

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import Literal, NamedTuple, Protocol
 
 HOUR = 3600
-ARCHIVED_ACCOUNTS = range(100_001, 102_001)
+ARCHIVED_ACCOUNTS = range(100_001, 100_501)
 
 
 class Unavailable(Exception):
