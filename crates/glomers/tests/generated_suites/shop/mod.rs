@@ -9,6 +9,7 @@
 //!
 //! The expected rows follow from the design of each operation, so the oracle needs no judge.
 
+mod accepted_data;
 mod cluster_file;
 mod design;
 mod oracle;

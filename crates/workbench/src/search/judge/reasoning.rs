@@ -2,6 +2,20 @@
 //!
 //! A case is interrupted only if an experiment shows a harmless cause, and wrong only if the
 //! experiments rule out each such cause. Otherwise it needs review.
+//!
+//! | reason | the experiments that show it |
+//! |---|---|
+//! | `FailedRequest` | `CutOff` fails in the same way |
+//! | `Leftovers` | `OnlyInterrupted` fails in the same way |
+//! | `Race` | no request has failed, and `OnlyDelayed` passes |
+//! | `Arrival` | `NeverArrived` passes |
+//! | `Late` | `Held` passes, and the case was waiting |
+//! | `Delayed` | `OnlyDelayed` fails in the same way |
+//! | `TimeSensitive` | only `OnlyHeld` fails in the same way |
+//! | `Stuck` | `Held` is still refused, or still hangs |
+//! | `Lasting` | `Held` fails in the same way, and `HeldAndCutOff` in another |
+//! | `NeedsRestart` | `Restarted` passes |
+//! | `Flaky`, `Expired` | `WithoutFaults` fails too |
 
 use self::Experiment::{
     CutOff, Held, HeldAndCutOff, NeverArrived, OnlyDelayed, OnlyHeld, OnlyInterrupted, Restarted,
@@ -160,70 +174,115 @@ fn has_leftovers<R: ControlRuns>(case: Situation, runs: &mut R) -> Result<bool, 
             || runs.reaction(OnlyInterrupted { has_arrived: true })? == Same))
 }
 
+/// Asks the questions of the module's table in their order. The first answer decides.
 fn under_faults<R: ControlRuns>(case: Situation, runs: &mut R) -> Result<Reason, R::Error> {
+    // Does the case only report its failed request?
     if case.may_be_honest && runs.reaction(CutOff)? == Same {
         return Ok(Reason::FailedRequest);
     }
+
+    // Has an earlier case left it the wrong data?
     if case.follows_trouble && has_leftovers(case, runs)? {
         return Ok(Reason::Leftovers);
     }
+
+    // The other questions are about the last fault that the failure needs.
     runs.drop_later_faults()?;
     let case = runs.situation();
-    let doubt = match case {
+
+    // Has only the order of work changed? Holding the test would also prevent a race.
+    if case.disturbance == Disturbance::Stall && !case.has_failed_request {
+        let may_be_late =
+            case.has_slept && runs.reaction(Held)? == Passes || fails_if_delayed(runs)?;
+        return Ok(if may_be_late { Reason::TimeSensitive } else { Reason::Race });
+    }
+
+    // Has a retry repeated a write? This precedes any wait, in which a doubled count might expire.
+    if case.is_repeated && passes_without_arrival(runs)? {
+        return Ok(Reason::Arrival);
+    }
+
+    // Does it help to wait for the recovery?
+    let held = runs.reaction(Held)?;
+    if matches!(held, Passes | Gone) {
+        return if_waiting_helps(case, runs);
+    }
+
+    // Does the wait itself fail the case?
+    if matches!(runs.reaction(OnlyHeld)?, Same | Similar) {
+        return Ok(if fails_if_delayed(runs)? { Reason::Delayed } else { Reason::TimeSensitive });
+    }
+
+    // If the test can't wait, does the data show that waiting would not help?
+    if held == Invalid && runs.has_anomaly()? && passes_without_arrival(runs)? {
+        return Ok(Reason::Arrival);
+    }
+    if matches!(held, Same | Similar) { if_failure_lasts(case, runs) } else { Ok(doubt(case)) }
+}
+
+/// The case passes if it is held until the service has recovered.
+fn if_waiting_helps<R: ControlRuns>(case: Situation, runs: &mut R) -> Result<Reason, R::Error> {
+    if case.has_polled || case.is_refused || case.hangs {
+        return Ok(Reason::Late);
+    }
+    if fails_if_delayed(runs)? {
+        return Ok(Reason::Delayed);
+    }
+
+    // A case that was not waiting for anything may merely have avoided a wrong answer.
+    if !case.has_failed_request {
+        return Ok(Reason::Undecided);
+    }
+    Ok(match runs.reaction(NeverArrived)? {
+        Passes => Reason::Arrival,
+        Same => Reason::Late,
+        _ => doubt(case),
+    })
+}
+
+/// The case fails in the same way after the recovery.
+fn if_failure_lasts<R: ControlRuns>(case: Situation, runs: &mut R) -> Result<Reason, R::Error> {
+    if case.is_refused || case.hangs && case.retries {
+        return Ok(Reason::Stuck);
+    }
+    if case.hangs {
+        return Ok(doubt(case));
+    }
+
+    // The test was held only after its timeout, which had already delayed it.
+    if case.has_failed_request && !case.has_slept && fails_if_delayed(runs)? {
+        return Ok(Reason::Delayed);
+    }
+    if passes_without_arrival(runs)? {
+        return Ok(Reason::Arrival);
+    }
+
+    // Otherwise the failure must depend on an answer after the recovery, and not on a request that
+    // the test has given up.
+    let effect = runs.effect()?;
+    if effect == Some(Extent::Twice) {
+        return Ok(Reason::Lasting);
+    }
+    let may_expect_result = case.retries || !case.has_failed_request || effect.is_some();
+    if may_expect_result && runs.reaction(HeldAndCutOff)? == Different {
+        return Ok(Reason::Lasting);
+    }
+    Ok(doubt(case))
+}
+
+/// What the user has to review, if no experiment decides.
+fn doubt(case: Situation) -> Reason {
+    match case {
         Situation { hangs: true, .. } => Reason::Hangs,
         Situation { lacks_message: true, .. } => Reason::NoMessage,
         Situation { has_failed_request: true, .. } => Reason::Continued,
         Situation { follows_trouble: true, .. } => Reason::MaybeLeftovers,
         _ => Reason::Undecided,
-    };
-    if case.disturbance == Disturbance::Stall && !case.has_failed_request {
-        // Holding the test would also prevent a race.
-        let may_be_late =
-            case.has_slept && runs.reaction(Held)? == Passes || fails_if_delayed(runs)?;
-        return Ok(if may_be_late { Reason::TimeSensitive } else { Reason::Race });
     }
-    // This precedes any wait, in which a doubled count might expire.
-    if case.is_repeated && runs.reaction(NeverArrived)? == Passes {
-        return Ok(Reason::Arrival);
-    }
-    let held = runs.reaction(Held)?;
-    if matches!(held, Passes | Gone) {
-        // A case that was not waiting for anything may merely have avoided a wrong answer.
-        return Ok(match case {
-            _ if case.has_polled || case.is_refused || case.hangs => Reason::Late,
-            _ if fails_if_delayed(runs)? => Reason::Delayed,
-            Situation { has_failed_request: false, .. } => Reason::Undecided,
-            _ => match runs.reaction(NeverArrived)? {
-                Passes => Reason::Arrival,
-                Same => Reason::Late,
-                _ => doubt,
-            },
-        });
-    }
-    if matches!(runs.reaction(OnlyHeld)?, Same | Similar) {
-        return Ok(if fails_if_delayed(runs)? { Reason::Delayed } else { Reason::TimeSensitive });
-    }
-    // If the test can't wait for the recovery, the data still shows that waiting would not help.
-    if held == Invalid && runs.has_anomaly()? && runs.reaction(NeverArrived)? == Passes {
-        return Ok(Reason::Arrival);
-    }
-    Ok(if !matches!(held, Same | Similar) {
-        doubt
-    } else if case.is_refused || case.hangs {
-        if case.is_refused || case.retries { Reason::Stuck } else { doubt }
-    } else if case.has_failed_request && !case.has_slept && fails_if_delayed(runs)? {
-        // The test was held only after its timeout, which had already delayed it.
-        Reason::Delayed
-    } else if runs.reaction(NeverArrived)? == Passes {
-        Reason::Arrival
-    } else if runs.effect()? == Some(Extent::Twice)
-        || (case.retries || !case.has_failed_request || runs.effect()?.is_some())
-            && runs.reaction(HeldAndCutOff)? == Different
-    {
-        Reason::Lasting
-    } else {
-        doubt
-    })
+}
+
+fn passes_without_arrival<R: ControlRuns>(runs: &mut R) -> Result<bool, R::Error> {
+    Ok(runs.reaction(NeverArrived)? == Passes)
 }
 
 fn fails_if_delayed<R: ControlRuns>(runs: &mut R) -> Result<bool, R::Error> {

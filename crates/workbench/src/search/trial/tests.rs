@@ -4,7 +4,7 @@ use glomers_world::internal::Payload;
 
 use super::*;
 use crate::run::account::{Effect, InjectedFault};
-use crate::run::requests::Tracker;
+use crate::run::requests::{Entry, Tracker};
 use crate::search::points::points;
 
 /// The entries of one request, on a connection with this number.

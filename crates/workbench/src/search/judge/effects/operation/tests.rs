@@ -9,7 +9,7 @@ fn exchanges(names: &str) -> Vec<Exchange> {
         let mut exchange = request(word.trim_end_matches(['!', '+']), second);
         exchange.reply.take_if(|_| word.ends_with('!'));
         if let Some(reply) = exchange.reply.as_mut().filter(|_| word.ends_with('+')) {
-            reply.status = Status::Http(*b"200");
+            reply.status = Status::Http(200);
         }
         exchange
     };
