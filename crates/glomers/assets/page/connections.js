@@ -34,11 +34,15 @@ export function routeOf({ hosts }, { hosts: [from, to], port }) {
   return `${hosts[from].name} → ${hosts[to].name}:${port}`;
 }
 
-/** The connections, grouped by their hosts and port: `{ name, connections }`. */
+/**
+ * The connections, grouped by their hosts and port: `{ name, connections }`. Those of a test to itself are one group,
+ * because each case may listen on a new port.
+ */
 export function routesOf(head) {
   const routes = new Map();
   for (const connection of head.connections ?? []) {
-    const name = routeOf(head, connection);
+    const [from, to] = connection.hosts.map((host) => head.hosts[host].name);
+    const name = from === to ? `${from} → ${to}` : routeOf(head, connection);
     if (!routes.has(name))
       routes.set(name, { name, connections: [], isClient: head.hosts[connection.hosts[0]].role !== "node" });
     routes.get(name).connections.push(connection);

@@ -61,3 +61,12 @@ test("a connection's line has its hosts, bytes, holds and ending", () => {
   );
   assert.match(lineOf(head, connections[3]), /; held from 7.000 s to the end$/);
 });
+
+test("the connections of a host to itself are one route, whatever their ports", () => {
+  const own = [50156, 50162].map((port) => connection([0, 0], 0, null, { port }));
+  const routes = routesOf({ hosts, connections: own });
+  assert.deepEqual(
+    routes.map(({ name, connections }) => [name, connections.length]),
+    [["n0 → n0", 2]],
+  );
+});
