@@ -1,5 +1,6 @@
 //! What a sweep has learned about a service and its test.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
@@ -29,6 +30,9 @@ pub struct Survey {
     /// The data on which the effect of a fault is not judged, with the reasons.
     #[serde(default)]
     pub(crate) blind_spots: Vec<String>,
+    /// The hosts that have the key `state`, or that speak the protocol of a database.
+    #[serde(default)]
+    pub(crate) stores: BTreeSet<NodeId>,
     /// Whether no key `state` shows any of the test's writes.
     #[serde(default)]
     pub(crate) has_constant_state: bool,

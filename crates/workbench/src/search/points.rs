@@ -259,7 +259,10 @@ fn enclosing_requests(entries: &[Entry]) -> Vec<Option<&Entry>> {
     let (mut open, mut enclosing) = (BTreeMap::<_, &Entry>::new(), vec![None; entries.len()]);
     // Going backward leaves out the requests that are never answered.
     for (index, entry) in entries.iter().enumerate().rev() {
-        if entry.src.as_str() != TEST {
+        // The test's host also sends the requests of an application that runs there.
+        let is_of_application =
+            entry.src != entry.dest && open.values().any(|it| it.dest == entry.src);
+        if entry.src.as_str() != TEST || is_of_application {
             let mut served = open.values().copied().filter(|reply| reply.dest == entry.src);
             enclosing[index] = served.next().filter(|first| served.all(|it| it.name == first.name));
         } else if entry.is_reply {

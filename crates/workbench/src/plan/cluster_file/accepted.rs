@@ -272,7 +272,22 @@ impl AcceptedEffect {
                 .any(|name| name.starts_with(self.operation.trim_end_matches('*')));
         (is_same_outcome || is_of_write && !effect.differences.is_empty())
             && effect.wrong_writes().next().is_some()
-            && effect.wrong_writes().all(|name| self.writes.contains(name))
+            && effect.wrong_writes().all(|name| self.has_write(name))
+    }
+
+    /// Earlier versions named a commit after its last statement, which may be any write of its
+    /// transaction, or else a query or the release of a savepoint.
+    fn has_write(&self, name: &str) -> bool {
+        let Some((commit, writes)) = name.split_once(" after ") else {
+            return self.writes.contains(name);
+        };
+        let mut known =
+            self.writes.iter().filter_map(|it| it.strip_prefix(commit)?.strip_prefix(" after "));
+        known.any(|last| {
+            let is_write =
+                !["SELECT", "RELEASE"].iter().any(|it| last.to_uppercase().starts_with(it));
+            last == writes || !is_write || writes.split("; ").any(|write| write == last)
+        })
     }
 }
 

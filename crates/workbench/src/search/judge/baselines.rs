@@ -1,6 +1,6 @@
 //! The runs without faults of servers, which the seeds of a search share.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use crate::plan::{KillStorage, Plan};
 use crate::run::account::Account;
 use crate::run::nemeses::script::{self, Statement};
 use crate::run::requests::{Exchange, name};
-use crate::search::points::is_commit;
+use crate::search::points::Transactions;
 use crate::search::trial::{DOWNTIME, PROBE_SEED, calm};
 
 /// Beyond this size, the runs that were not used for the longest time are forgotten.
@@ -173,17 +173,19 @@ pub(crate) fn with_readings(mut plan: Plan, times: &[Duration]) -> Plan {
 }
 
 impl FixedParts {
-    /// The names of the requests of a run with another seed, without their identifiers. The end of
-    /// a transaction also gets the name of the request before it.
+    /// The names of the requests of a run with another seed, without their identifiers. A commit
+    /// also gets those of its transaction's writes.
     pub(super) fn names(&self, exchanges: &[Exchange]) -> Vec<String> {
-        let mut statements = BTreeMap::new();
-        let name = |Exchange { request, .. }: &Exchange| {
+        let mut transactions = Transactions::default();
+        let name = |Exchange { request, synced_at, .. }: &Exchange| {
             let command = name::pieces(&request.name).next();
             let is_kept = |part: &str| Some(part) == command || self.0.contains(part);
             let name = name::keep_parts(&request.name, is_kept);
-            let previous = statements.insert(request.connection, name.clone());
-            match previous.filter(|_| is_commit(&name)) {
-                Some(statement) => format!("{name} after {statement}"),
+            if request.content.is_preparation {
+                return name;
+            }
+            match transactions.observe(request.connection, &name, synced_at.is_some()) {
+                Some(writes) => format!("{name} after {writes}"),
                 None => name,
             }
         };

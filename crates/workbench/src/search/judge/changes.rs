@@ -23,6 +23,9 @@ const OVERTIME: Duration = Duration::from_secs(5);
 /// A suite may report its results only after its other cases have given up too.
 const OVERTIME_OF_SUITE: Duration = Duration::from_secs(60);
 
+/// The test is sheltered from at most this many faults, one at a time.
+const MAX_SHELTERS: usize = 3;
+
 /// A failure, with its run.
 pub(super) struct FailedRun<'a> {
     pub(super) replay: &'a Plan,
@@ -73,6 +76,23 @@ impl FailedRun<'_> {
         };
         intervention.hold = Some(Hold::Frozen(start..healed.max(start) + margin));
         Some(self.change(start, &self.faults, intervention))
+    }
+
+    /// For each of the last faults that have begun during the case: it is the last one, and the
+    /// test stands still from its start until this long after it. So no later request fails.
+    pub(super) fn sheltered(&self, margin: Duration) -> impl Iterator<Item = Change> {
+        let counts = (1..=self.faults.len()).rev().filter(|&count| {
+            let last = &self.faults[count - 1];
+            last.period().start >= self.case.period.start
+                && !matches!(last.fault, Some(Fault::Stall { .. }))
+        });
+        counts.take(MAX_SHELTERS).map(move |count| {
+            let faults = &self.faults[..count];
+            let start = faults[count - 1].period().start + REACTION_TIME;
+            let healed = faults.iter().map(|fault| fault.period().end).fold(start, Duration::max);
+            let hold = Some(Hold::Frozen(start..healed + margin));
+            self.change(start, faults, Intervention { hold, ..Intervention::default() })
+        })
     }
 
     /// There are no faults, but the test stands still from where the longest one met the case, for

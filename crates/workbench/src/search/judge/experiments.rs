@@ -210,7 +210,9 @@ impl<'a, 'r> Experiments<'a, 'r> {
             None => self.cut_off_after_each_streak()?,
         };
         // A test may have one message for errors and wrong answers, which the cut itself causes.
-        if reaction == Reaction::Same && self.survives_failed_request()? {
+        if reaction == Reaction::Same
+            && (self.survives_failed_request()? || self.fails_if_sheltered()?)
+        {
             return Ok(self.reject(Flaw::Disturbed));
         }
         Ok(reaction)
@@ -254,6 +256,28 @@ impl<'a, 'r> Experiments<'a, 'r> {
         let (account, own) = (self.run(change)?, &self.failed.case.traffic.errors);
         let case = self.counterpart(&account);
         Ok(case.is_some_and(|case| !case.has_failed() && case.traffic.errors == *own))
+    }
+
+    /// Whether a test that retries fails in the same way, although it has no reason to give up: at
+    /// most one of its requests fails, and the others are answered.
+    fn fails_if_sheltered(&mut self) -> Result<bool, Abort> {
+        if !self.situation().retries {
+            return Ok(false);
+        }
+        for change in Vec::from_iter(self.failed.sheltered(self.recovery)) {
+            let (start, account) = (change.at, self.run(change)?);
+            let Some(case) = self.counterpart(&account) else { continue };
+            let later = Vec::from_iter(case.traffic.streaks.iter().filter(|it| it.end >= start));
+            let could_go_on = match later[..] {
+                [] => true,
+                [only] => only.start == only.end && case.traffic.requests == Requests::SomeFailed,
+                _ => false,
+            };
+            if could_go_on && self.compare(Some(case)) == Reaction::Same {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// A server may close the connections of a held test, and so end the case before its assertion.

@@ -1,16 +1,17 @@
 //! Tests the key `state` of each store, and finds the data that a sweep can't see.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
 
 use super::baseline::ProbeError;
 use crate::executor::{ExecuteError, Executor};
-use crate::plan::Plan;
 use crate::plan::service::PointKind;
+use crate::plan::{Plan, PlannedHost};
 use crate::run::CheckedPlan;
 use crate::run::account::{Account, Snapshot, StateError};
-use crate::run::requests::MIN_WAIT;
+use crate::run::requests::{MIN_WAIT, Status};
 use crate::search::judge::{Run, with_readings};
 
 /// The data is read this often during the execution, since the suite may end with a flush.
@@ -23,6 +24,13 @@ pub(super) struct Visibility {
     pub(super) blind_spots: Vec<String>,
     /// Whether there are stores, but none shows any change.
     pub(super) is_constant: bool,
+}
+
+/// The hosts that have the key `state`, or that have replied in the protocol of a database.
+pub(super) fn find(hosts: &[PlannedHost], baseline: &Account) -> BTreeSet<NodeId> {
+    let declared = hosts.iter().filter(|host| host.has_state).map(|host| &host.name);
+    let queries = baseline.exchanges.iter().filter(|it| it.status() == Some(Status::Success));
+    declared.chain(queries.map(|query| &query.request.dest)).cloned().collect()
 }
 
 /// `probe` executes the test once, and `baseline` has done so too.

@@ -92,6 +92,7 @@ pub(super) fn survey(
         cases: profile.cases,
         shared_cases: shared_cases(baseline),
         blind_spots: visibility.blind_spots,
+        stores: stores::find(&plan.hosts(), &baseline.facts.account),
         has_constant_state: visibility.is_constant,
     };
     Ok(Subject { survey: Some(survey), ..subject })

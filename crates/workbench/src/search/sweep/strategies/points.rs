@@ -153,8 +153,7 @@ fn loses_retries(survey: &Survey, point: &Point) -> bool {
         return false;
     }
     // A test retries its requests to the application in order to reach its assertions.
-    let mut requests = survey.points.iter().filter(|it| it.kind != PointKind::Sync);
-    let is_to_application = name::is_route(&point.words) || requests.any(|it| it.src == point.dest);
+    let is_to_application = name::is_route(&point.words) || !survey.stores.contains(&point.dest);
     // A library may redo background work after the case's sleep has ended. No experiment tells that
     // from lost work, since holding the test also holds the library.
     point.src.as_str() != TEST || !(is_to_application || point.context.has_sleep)
