@@ -76,14 +76,14 @@ impl Variation {
     /// The variations that seeds choose. In each round, the seed with the index `i` has at least
     /// those of group `i`, which are the likeliest to hide its bug.
     pub(super) const GROUPS: [&[Self]; 11] = [
-        &[Self::Notice, Self::SharedTable, Self::Tls, Self::LargeData],
+        &[Self::Notice, Self::Tls, Self::LargeData],
         &[Self::Loopback, Self::Savepoints, Self::UnloggedTables],
         &[Self::SequenceIds, Self::BareAssertions, Self::CaseKey],
         &[Self::FixedKeys, Self::LastSeen, Self::Flush],
         &[Self::NoSync, Self::RandomIds],
         &[Self::Crash, Self::Fixture],
         &[Self::Library, Self::UpdatedAt, Self::StateFromFile],
-        &[Self::ExpectContinue, Self::Multipart, Self::TimeInBody],
+        &[Self::ExpectContinue, Self::Multipart, Self::TimeInBody, Self::SharedTable],
         &[Self::BackgroundJobs],
         &[Self::AccessLog, Self::Heartbeat],
         &[Self::FutureExpiry, Self::UnixTime],
