@@ -2,6 +2,9 @@
 //!
 //! A request has failed if its connection is refused, reset or closed, if the test stops waiting
 //! for it, or if the reply is an explicit refusal. Concurrent executions share these facts.
+//!
+//! If the application runs on the test's host, its requests to other hosts are not the test's. They
+//! are known by beginning while the test waits for a reply from its own host.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
@@ -53,10 +56,16 @@ pub(super) struct FailedRequest {
     pub(super) write: usize,
     /// The request's first word, and the words of its refusal.
     pub(super) kind: String,
+    /// Whether the test has waited in vain for its own host.
+    is_ignored_by_own_host: bool,
 }
 
 #[derive(Default)]
 struct Link {
+    /// Whether it leads to the test's own host.
+    is_own: bool,
+    /// Whether its current request is that of an application on the test's host.
+    is_of_application: bool,
     /// Since when the test has been waiting.
     asked_at: Option<Time>,
     write: usize,
@@ -89,11 +98,18 @@ impl Link {
     /// The time of the request for which the test has waited in vain.
     fn abandoned(&self, now: Time) -> Option<Time> {
         let end = self.closed_by_test.map_or(now, |closed| closed.min(now));
-        self.asked_at.filter(|at| *at + MIN_WAIT <= end)
+        self.asked_at.filter(|at| *at + MIN_WAIT <= end && !self.is_of_application)
     }
 
     fn failure(&self, at: Time) -> FailedRequest {
-        FailedRequest { at, write: self.write, kind: self.kind.clone() }
+        let is_ignored_by_own_host = self.is_own && !self.is_broken && self.abandoned(at).is_some();
+        FailedRequest { at, write: self.write, kind: self.kind.clone(), is_ignored_by_own_host }
+    }
+
+    fn is_waiting(&self) -> bool {
+        self.asked_at.is_some()
+            && self.closed_by_test.is_none()
+            && !(self.is_broken || self.is_spoiled || self.is_refused() || self.is_of_application)
     }
 
     /// Whether a refusal is on its way to the test.
@@ -197,7 +213,7 @@ impl Contact {
         for link in open.filter(|it| it.closed_by_server == Some(now)) {
             link.is_spoiled = true;
             link.refusal.clear();
-            self.failures.push(link.failure(now));
+            self.failures.extend((!link.is_of_application).then(|| link.failure(now)));
         }
     }
 
@@ -224,25 +240,23 @@ impl Contact {
             at: end,
             write: it.write,
             kind: format!("slow {}", it.kind),
+            is_ignored_by_own_host: false,
         });
         let all = self.failures.iter().cloned().chain(abandoned).chain(overdue);
         all.filter(move |it| start < it.at && it.at <= end)
     }
 
-    /// Whether a request was answered or has failed in a period.
+    /// Whether a request was answered or has failed in a period. No fault is between the test and
+    /// its own host, so it does not count if that host has merely stayed silent.
     pub(super) fn is_active(&self, start: Time, end: Time) -> bool {
         let next_answer = self.answers.get(self.answers.partition_point(|at| *at <= start));
-        next_answer.is_some_and(|at| *at <= end) || self.failures(start, end).next().is_some()
+        next_answer.is_some_and(|at| *at <= end)
+            || self.failures(start, end).any(|request| !request.is_ignored_by_own_host)
     }
 
     /// The connections on which the test waits for a reply that is not a refusal.
     pub(super) fn waiting(&self) -> impl Iterator<Item = u64> {
-        let is_waiting = |link: &Link| {
-            link.asked_at.is_some()
-                && link.closed_by_test.is_none()
-                && !(link.is_broken || link.is_spoiled || link.is_refused())
-                && link.write < self.writes.len()
-        };
+        let is_waiting = |link: &Link| link.is_waiting() && link.write < self.writes.len();
         self.links.iter().filter(move |(_, link)| is_waiting(link)).map(|(number, _)| *number)
     }
 
@@ -276,7 +290,14 @@ impl Contact {
 
     fn observe(&mut self, now: Time, connection: &Connection, event: ConnectionEvent) {
         if event == ConnectionEvent::Opened {
-            let link = Link { asked_at: Some(now), write: self.writes.len(), ..Link::default() };
+            let is_own = connection.initiator == connection.acceptor;
+            let link = Link {
+                is_own,
+                is_of_application: !is_own && self.waits_for_own_host(),
+                asked_at: Some(now),
+                write: self.writes.len(),
+                ..Link::default()
+            };
             self.links.insert(connection.number, link);
         }
         let Some(link) = self.links.get_mut(&connection.number) else { return };
@@ -295,6 +316,7 @@ impl Contact {
                 }
                 for news in news {
                     match news {
+                        _ if link.is_of_application => {}
                         News::Answer => self.answers.push(now),
                         News::Refusal(refusal) => {
                             let kind = format!("{} {refusal}", link.kind);
@@ -320,7 +342,13 @@ impl Contact {
             _ => {}
         }
         link.is_broken |= has_failed;
-        self.failures.extend(has_failed.then(|| link.failure(now)));
+        if has_failed && !link.is_of_application {
+            self.failures.push(link.failure(now));
+        }
+    }
+
+    fn waits_for_own_host(&self) -> bool {
+        self.links.values().any(|link| link.is_own && link.is_waiting())
     }
 
     fn observe_write(&mut self, &Payload { time, connection, data, .. }: &Payload<'_>) {
@@ -346,11 +374,15 @@ impl Contact {
     }
 
     fn observe_request(&mut self, now: Time, number: u64, data: &[u8], steps: Option<&[Step]>) {
+        let is_serving = self.waits_for_own_host();
         let Some(link) = self.links.get_mut(&number) else { return };
         if link.asked_at.is_none() {
             (link.write, link.kind) = (self.writes.len(), first_word(data));
+            link.is_of_application = is_serving && !link.is_own;
         }
-        self.writes.push((now, number));
+        if !link.is_of_application {
+            self.writes.push((now, number));
+        }
 
         for step in steps.unwrap_or_default() {
             match step {
@@ -371,7 +403,7 @@ impl Contact {
         if link.closed_by_server.is_none() {
             link.asked_at.get_or_insert(now);
             link.is_spoiled = false;
-        } else if !is_encrypted(data) {
+        } else if !(is_encrypted(data) || link.is_of_application) {
             // TLS answers the end of a connection with a record of its own.
             self.failures.push(link.failure(now));
         }

@@ -207,11 +207,11 @@ impl TableComparison<'_> {
             Some((time, usual_time)) => {
                 time > usual_time && !self.noise.is_generated(expected, field)
             }
-            None => match [value, usual, before.unwrap_or("0")].map(values::number) {
-                [Some(value), Some(usual), before] => {
-                    values::is_multiple(value, usual, before.unwrap_or(0.0))
+            None => match values::number(value).zip(values::number(usual)) {
+                Some((value, usual)) => {
+                    values::is_multiple(value, usual, before.and_then(values::number))
                 }
-                _ => false,
+                None => false,
             },
         };
         if is_repeated { Deviation::Repeated } else { Deviation::Other }

@@ -372,8 +372,8 @@ impl<'a> Examination<'a, '_> {
             let end = if is_own { cuts[side].at } else { self.encounter.usual.after(step + 1) };
             (&*replays[side], first.at()..end)
         });
-        let commits = Commits::new(runs, self.stores, self.parts);
-        let tables = Vec::from_iter(differences.iter().chain(&remains).map(|it| it.table.as_str()));
+        let tables = differences.iter().chain(&remains).map(|it| it.table.clone()).collect();
+        let commits = Commits::new(runs, self.stores, tables, self.parts);
 
         let request = &first.exchange.request;
         let operation = match (commits.first(), first.name.split_once(':')) {
@@ -389,7 +389,7 @@ impl<'a> Examination<'a, '_> {
             }
             _ => first.name.clone(),
         };
-        let (writes, is_acknowledged) = (commits.writes(&tables), self.answer != Answer::Failed);
+        let (writes, is_acknowledged) = (commits.writes(), self.answer != Answer::Failed);
         let remains = remains.iter().map(Difference::name).collect();
         Ok(Effect::new(operation, is_acknowledged, writes, differences, remains))
     }

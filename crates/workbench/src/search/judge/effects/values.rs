@@ -56,10 +56,15 @@ pub(super) fn is_blank(value: &str) -> bool {
     ["", "null", "NULL", "[]", "{}"].contains(&value) || number(value) == Some(0.0)
 }
 
-/// Whether a number has made its usual step from `before` more than once.
-pub(super) fn is_multiple(actual: f64, usual: f64, before: f64) -> bool {
-    let steps = (actual - before) / (usual - before);
-    steps > 1.5 && (steps - steps.round()).abs() < 1e-6
+/// Whether a number has made its usual step from `before` more than once. Without that, a large
+/// multiple is more likely another value.
+pub(super) fn is_multiple(actual: f64, usual: f64, before: Option<f64>) -> bool {
+    const MAX_FIRST_STEPS: f64 = 4.5;
+    let start = before.unwrap_or(0.0);
+    let steps = (actual - start) / (usual - start);
+    steps > 1.5
+        && (steps - steps.round()).abs() < 1e-6
+        && (before.is_some() || steps < MAX_FIRST_STEPS)
 }
 
 #[cfg(test)]
@@ -89,8 +94,8 @@ mod tests {
 
     #[test]
     fn a_step_may_go_in_either_direction() {
-        assert!(is_multiple(80.0, 90.0, 100.0) && is_multiple(0.3, 0.1, 0.0));
-        assert!(!is_multiple(100.0, 90.0, 100.0) && !is_multiple(25.0, 10.0, 0.0));
-        assert!(!is_multiple(2.0, 1.0, 1.0));
+        assert!(is_multiple(80.0, 90.0, Some(100.0)) && is_multiple(0.3, 0.1, None));
+        assert!(!is_multiple(100.0, 90.0, Some(100.0)) && !is_multiple(25.0, 10.0, None));
+        assert!(!is_multiple(2.0, 1.0, Some(1.0)) && !is_multiple(9.0, 1.0, None));
     }
 }

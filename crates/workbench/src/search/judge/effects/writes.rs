@@ -9,7 +9,11 @@ use glomers_protocol::NodeId;
 use super::records::parts;
 use crate::plan::cases::{Write, WriteOutcome};
 use crate::run::account::Account;
+use crate::run::requests::Exchange;
 use crate::search::judge::baselines::FixedParts;
+
+/// These commands only read, although their names have a table.
+const READS: [&str; 5] = ["GET", "HGET", "HGETALL", "SELECT", "WITH"];
 
 /// The names of the commits of two runs, from the start of an operation on.
 pub(super) struct Commits {
@@ -17,31 +21,46 @@ pub(super) struct Commits {
     usual: Vec<String>,
     /// Those that precede the operation's reply in either run.
     awaited: Vec<String>,
+    tables: Vec<String>,
 }
 
 impl Commits {
-    /// Each run comes with the period of its operation.
+    /// Each run comes with the period of its operation. If no commit mentions one of the `tables`,
+    /// its store does not sync that table, and the operation's requests that do take their place.
     pub(super) fn new(
         runs: [(&Account, Range<Duration>); 2],
         stores: &[NodeId],
+        tables: Vec<String>,
         parts: &FixedParts,
     ) -> Self {
-        let mut awaited = Vec::new();
-        let [actual, usual] = runs.map(|(run, period)| {
-            let mut names = Vec::new();
-            for (exchange, name) in run.exchanges.iter().zip(parts.names(&run.exchanges)) {
-                let request = &exchange.request;
-                let is_commit = exchange.synced_at.is_some() && stores.contains(&request.dest);
-                if is_commit && period.contains(&request.at) {
-                    awaited.push(name.clone());
-                }
-                if is_commit && request.at >= period.start {
-                    names.push(name);
+        let requests = runs.each_ref().map(|(run, period)| {
+            let mut named = Vec::from_iter(run.exchanges.iter().zip(parts.names(&run.exchanges)));
+            named.retain(|(Exchange { request, arrived_at, .. }, _)| {
+                request.at >= period.start && arrived_at.is_some() && stores.contains(&request.dest)
+            });
+            named
+        });
+        let commits = || requests.iter().flatten().filter(|(it, _)| it.synced_at.is_some());
+        let is_unsynced = |table: &&String| !commits().any(|(_, name)| mentions(name, table));
+        let unsynced = Vec::from_iter(tables.iter().filter(is_unsynced));
+        let is_unsynced_write = |name: &str| {
+            let command = name.split(' ').next().unwrap_or_default();
+            !READS.iter().any(|read| command.eq_ignore_ascii_case(read))
+                && unsynced.iter().any(|table| mentions(name, table))
+        };
+
+        let (mut names, mut awaited) = ([Vec::new(), Vec::new()], Vec::new());
+        for (side, (_, period)) in runs.iter().enumerate() {
+            for (exchange, name) in &requests[side] {
+                let is_awaited = period.contains(&exchange.request.at);
+                if exchange.synced_at.is_some() || is_awaited && is_unsynced_write(name) {
+                    names[side].push(name.clone());
+                    awaited.extend(is_awaited.then(|| name.clone()));
                 }
             }
-            names
-        });
-        Self { actual, usual, awaited }
+        }
+        let [actual, usual] = names;
+        Self { actual, usual, awaited, tables }
     }
 
     /// The first commit of the operation.
@@ -49,9 +68,9 @@ impl Commits {
         self.usual.iter().find(|name| self.awaited.contains(name))
     }
 
-    /// What became of the operation's commits, and of later ones that mention one of these tables.
-    pub(super) fn writes(&self, tables: &[&str]) -> Vec<Write> {
-        let is_related = |name: &String| tables.iter().any(|table| mentions(name, table));
+    /// What became of the operation's commits, and of later ones that mention one of the tables.
+    pub(super) fn writes(&self) -> Vec<Write> {
+        let is_related = |name: &String| self.tables.iter().any(|table| mentions(name, table));
         let is_listed = |name: &&String| is_related(name) || self.awaited.contains(name);
         let mut expected = BTreeMap::<&String, usize>::new();
         for name in &self.usual {
