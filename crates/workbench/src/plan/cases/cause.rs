@@ -124,7 +124,7 @@ impl Effect {
             (Extent::Part, true) => "is acknowledged, but half done",
             (Extent::Part, false) => "is half done",
             (Extent::Twice, _) => "takes effect twice",
-            (Extent::Other, _) => "leaves other data than without the fault",
+            (Extent::Other, _) => "leaves unexpected data",
         };
         format!("{} {predicate}", self.operation)
     }

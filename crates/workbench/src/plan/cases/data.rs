@@ -54,6 +54,7 @@ pub(crate) enum Gap {
     NoOperation,
     Fixture,
     TestWentOn,
+    OtherWork,
     Forgetful,
     DirectCall,
     ConcurrentRequests,
@@ -130,6 +131,7 @@ impl Gap {
             Self::TestWentOn => {
                 ("the data", "the test got no reply from its own host, and went on")
             }
+            Self::OtherWork => ("the data", "the test sent other writes while it retried"),
             Self::Forgetful => ("a store's data", "it restarted, and is volatile or has no files"),
             Self::DirectCall => {
                 ("half-done work and wrong values", "the test calls the store itself")

@@ -110,10 +110,11 @@ impl Accepted {
         Self { data: Some(name.to_owned()), ..Self::default() }
     }
 
-    /// Whether it declares a table or a field harmless, by its name or that of its parent.
+    /// Whether it declares a table or a field harmless, by its name or that of a parent: `queue`
+    /// covers both `queue.size` and `queue:failed`.
     pub fn covers_data(&self, name: &str) -> bool {
         let rest = self.data.as_deref().and_then(|own| name.strip_prefix(own));
-        rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+        rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', ':']))
     }
 
     /// Removes the harmless tables and fields from a failure's cause. Returns whether the failure,

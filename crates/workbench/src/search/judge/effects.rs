@@ -56,6 +56,15 @@ pub(super) struct FaultedRun<'a> {
     pub(super) recovery: Duration,
 }
 
+/// What a comparison of the data has shown.
+pub(super) struct Examined {
+    pub(super) check: DataCheck,
+    pub(super) anomaly: Option<Anomaly>,
+    /// How long the service takes after the faults. It is longer than that of the run if the data
+    /// has still been changing then.
+    pub(super) recovery: Duration,
+}
+
 /// Why an examination ends without a comparison.
 enum Stop {
     NotJudged(Gap),
@@ -67,10 +76,12 @@ pub(super) fn examine(
     run: &FaultedRun<'_>,
     baselines: &Baselines,
     runs: &mut Runs<'_>,
-) -> Result<(DataCheck, Option<Anomaly>), Abort> {
+) -> Result<Examined, Abort> {
     match examination::examine(run, baselines, runs) {
         Ok(result) => Ok(result),
-        Err(Stop::NotJudged(gap)) => Ok((DataCheck::omitted(gap), None)),
+        Err(Stop::NotJudged(gap)) => {
+            Ok(Examined { check: DataCheck::omitted(gap), anomaly: None, recovery: run.recovery })
+        }
         Err(Stop::Aborted(abort)) => Err(abort),
     }
 }

@@ -197,7 +197,7 @@ impl<'a, 'r> Experiments<'a, 'r> {
             let plan = &self.failed.with_faults(faults.len()).plan;
             let (earlier, faults) = faults.split_at(faults.len() - 1);
             let run = FaultedRun { plan, account, earlier, faults, recovery: self.recovery };
-            self.effect = KnownEffect::of(examine(&run, self.baselines, self.runs)?.1);
+            self.effect = KnownEffect::of(examine(&run, self.baselines, self.runs)?.anomaly);
         }
         let KnownEffect::Anomaly(anomaly) = &self.effect else { return Ok(None) };
         Ok(Some(Rc::clone(anomaly)))

@@ -33,7 +33,7 @@ pub(super) fn has_visible_effect(plan: &Plan, account: &Account) -> bool {
 pub(super) fn add_rulings(
     plan: &CheckedPlan,
     run: &mut Conclusion,
-    recovery: Duration,
+    mut recovery: Duration,
     baselines: &Baselines,
     runs: &mut Runs<'_>,
 ) -> Result<Option<DataCheck>, ExecuteError> {
@@ -44,7 +44,10 @@ pub(super) fn add_rulings(
     if has_visible_effect(plan, &account) && !faults.is_empty() {
         let faulted = FaultedRun { plan, account: &account, earlier: &[], faults, recovery };
         match examine(&faulted, baselines, runs) {
-            Ok((done, found)) => (check, effect) = (Some(done), KnownEffect::of(found)),
+            Ok(examined) => {
+                (check, effect) = (Some(examined.check), KnownEffect::of(examined.anomaly));
+                recovery = examined.recovery;
+            }
             Err(Abort::Failed(error)) => return Err(error),
             Err(Abort::Diverged) => {
                 check = Some(DataCheck::omitted(Gap::Diverged));

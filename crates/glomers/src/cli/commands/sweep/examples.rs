@@ -53,11 +53,13 @@ impl Example {
             }
             Self::Unstored { run, has_accepted_case } => {
                 let plan = cluster::with_accepted(run.plan().clone(), &acceptance.0)?;
-                let argv = shell::with_seeds(&settings.argv, run.seed);
-                if has_accepted_case {
-                    return Settings { argv, ..settings.clone() }.record(&plan);
-                }
-                Ok(run.store(&Request { argv: &argv, ..settings.request(&plan) })?)
+                let (seed, argv) = (run.seed, shell::with_seeds(&settings.argv, run.seed));
+                let report = match has_accepted_case {
+                    true => Settings { argv, ..settings.clone() }.record(&plan)?,
+                    false => run.store(&Request { argv: &argv, ..settings.request(&plan) })?,
+                };
+                // The plan of a planned fault has the seed of the probe.
+                Ok(Report { seed, ..report })
             }
         }
     }

@@ -12,7 +12,7 @@ use crate::plan::cases::{Deviation, Difference, IgnoredData, Variation};
 /// How the data after a fault differs from one of the two readings without it.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Mismatch {
-    /// Sorted, with one for each table or field.
+    /// One for each table or field, the most telling first.
     pub(super) differences: Vec<Difference>,
     /// What differs too, but is noise.
     pub(super) ignored: BTreeSet<IgnoredData>,
@@ -77,6 +77,9 @@ impl<'a> Reference<'a> {
         // Replicas have the same differences, and so may several records of a table.
         mismatch.differences.sort();
         mismatch.differences.dedup_by_key(|difference| difference.name());
+        mismatch
+            .differences
+            .sort_by_key(|it| (it.deviation == Deviation::Other, it.field.is_some()));
         mismatch
     }
 }

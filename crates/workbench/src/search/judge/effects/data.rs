@@ -56,6 +56,16 @@ impl Data {
         }
         tables
     }
+
+    /// The names of the tables that have more records than in a `later` reading.
+    pub(super) fn tables_with_more_than(
+        &self,
+        later: &Self,
+        random_words: &BTreeSet<String>,
+    ) -> BTreeSet<String> {
+        let tables = self.since(later, random_words).into_iter();
+        tables.filter(|(_, it)| it.new.len() > it.old.len()).map(|((_, name), _)| name).collect()
+    }
 }
 
 /// The items that only the first of two sorted multisets has, and those of only the second.

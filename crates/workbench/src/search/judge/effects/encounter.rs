@@ -62,10 +62,36 @@ impl Encounter<'_> {
         !self.attempts().iter().all(|attempt| self.has_usual_status(attempt))
     }
 
-    /// Why the test can't be held after the operation, if it can't.
-    pub(super) fn obstacle(&self, layout: Layout) -> Option<Gap> {
+    /// Why the test can't be held after the operation and nothing else, if it can't.
+    pub(super) fn obstacle(&self, layout: Layout, stores: &[NodeId]) -> Option<Gap> {
         let has_reply = self.attempts().last().is_some_and(|it| it.exchange.status().is_some());
-        (layout == Layout::Embedded && !has_reply).then_some(Gap::TestWentOn)
+        if layout == Layout::Embedded && !has_reply {
+            return Some(Gap::TestWentOn);
+        }
+        self.has_other_work(self.is_direct(stores)).then_some(Gap::OtherWork)
+    }
+
+    /// Whether the test has sent a new write among its retries. The threads of a library, or those
+    /// of a concurrent test, go on while one of them retries.
+    fn has_other_work(&self, is_direct: bool) -> bool {
+        let is_concurrent = self.operation.is_concurrent();
+        let earlier = &self.usual.all[..self.operation.usual.end];
+        let is_retry = |step: &Step<'_>| {
+            !is_concurrent && step.name == self.request().name
+                || earlier.iter().any(|first| first.exchange.digest == step.exchange.digest)
+        };
+        let may_write = |step: &Step<'_>| match is_direct {
+            true => step.exchange.synced_at.is_some(),
+            false => is_concurrent,
+        };
+        self.attempts().iter().any(|step| may_write(step) && !is_retry(step))
+    }
+
+    /// The name of the request that has lost its reply, or else that of the first one.
+    pub(super) fn name(&self) -> &str {
+        let own = self.attempts().iter().take(self.operation.usual.len());
+        let mut unanswered = own.filter(|step| step.exchange.status().is_none());
+        &unanswered.next().unwrap_or(self.request()).name
     }
 
     pub(super) fn answer(&self, run: &Account, stores: &[NodeId]) -> Answer {

@@ -14,7 +14,7 @@ use super::noise::Noise;
 use super::operation::{Layout, Operation, Steps};
 use super::readings::{self, Cut, Wait};
 use super::writes::Commits;
-use super::{Anomaly, FaultedRun, Stop};
+use super::{Anomaly, Examined, FaultedRun, Stop};
 use crate::plan::Plan;
 use crate::plan::cases::{DataCheck, Deviation, Difference, Effect, Flaw, Gap};
 use crate::run::account::Account;
@@ -29,8 +29,11 @@ use crate::workloads::test_program::execution;
 /// A service gets this long to repair its data. Reconcilers and the visibility timeouts of queues
 /// commonly take up to a minute and a half.
 const REPAIR_TIME: Duration = Duration::from_secs(120);
-/// An idle service is observed for this long, which covers the heartbeats of once a minute.
-const IDLE_TIME: Duration = Duration::from_secs(65);
+/// A difference that remains gets this long in all. A queue may have to expire a lease, find the job
+/// and back off before it retries.
+const LATE_REPAIR_TIME: Duration = Duration::from_secs(290);
+/// The name of the operation, if a difference has nothing to do with any request.
+const RECOVERY: &str = "the recovery";
 /// Work in the background is traced to one of this many earlier requests.
 const MAX_EARLIER_STEPS: usize = 4;
 
@@ -49,12 +52,18 @@ struct Examination<'a, 'r> {
     stores: &'a [NodeId],
     answer: Answer,
     check: DataCheck,
+    /// See [`Examined`].
+    recovery: Duration,
 }
 
 /// Data that a correct service would not have.
 struct Finding {
     /// The index of the step to which it belongs.
     step: usize,
+    /// When the data was read.
+    wait: Wait,
+    /// Whether that step writes to any table that differs.
+    is_of_step: bool,
     /// From the data after that step.
     differences: Vec<Difference>,
     /// From the data before it.
@@ -65,7 +74,7 @@ pub(super) fn examine(
     run: &FaultedRun<'_>,
     baselines: &Baselines,
     runs: &mut Runs<'_>,
-) -> Result<(DataCheck, Option<Anomaly>), Stop> {
+) -> Result<Examined, Stop> {
     let hosts = run.plan.hosts();
     let stores = Vec::from_iter(hosts.iter().filter(|it| it.has_state).map(|it| it.name.clone()));
     let start = run.faults[0].period().start;
@@ -92,7 +101,7 @@ pub(super) fn examine(
     let (usual, actual) = (steps(usual_run)?, steps(run.account)?);
     let operation = Operation::find(&usual, &actual, start, case).ok_or(Gap::NoOperation)?;
     let encounter = &Encounter { case, usual, actual, operation, start };
-    if let Some(gap) = encounter.obstacle(layout) {
+    if let Some(gap) = encounter.obstacle(layout, &stores) {
         return Err(gap.into());
     }
     let receiver = &encounter.request().exchange.request.dest;
@@ -114,18 +123,21 @@ pub(super) fn examine(
         stores: &stores,
         answer: encounter.answer(run.account, &stores),
         check: DataCheck { is_compared: true, ..DataCheck::default() },
+        recovery: run.recovery,
     };
     let anomaly = examination.anomaly()?;
-    Ok((examination.check, anomaly))
+    Ok(Examined { check: examination.check, anomaly, recovery: examination.recovery })
 }
 
 impl<'a> Examination<'a, '_> {
     fn anomaly(&mut self) -> Result<Option<Anomaly>, Stop> {
-        let mut wait = self.wait(REPAIR_TIME)?;
-        let mut finding = self.compare(wait)?;
-        if finding.is_some() && self.run.recovery > REPAIR_TIME {
-            wait = self.wait(self.run.recovery)?;
-            finding = self.compare(wait)?;
+        let (wait, mut noise) = (self.wait(REPAIR_TIME)?, Noise::default());
+        if let Wait::For(_) = wait {
+            self.check.gaps.insert(Gap::ShortWait);
+        }
+        let mut finding = self.compare(wait, &mut noise)?;
+        if let Some(early) = finding.take_if(|_| matches!(wait, Wait::Until(_))) {
+            finding = self.compare_later(early, &noise)?;
         }
         if finding.is_none() {
             finding = self.expired_repetition(wait)?;
@@ -153,17 +165,13 @@ impl<'a> Examination<'a, '_> {
             _ => None,
         };
         let needs_symptom = self.answer == Answer::MaybeHidden && !is_repeated;
-        let effect = self.effect(finding, wait)?;
+        let effect = self.effect(finding)?;
         Ok(Some(Anomaly { effect, flaw, needs_symptom, case: encounter.case.clone() }))
     }
 
     /// When to read the data, so that the service has had this time after the faults and the hold.
     fn wait(&mut self, repair_time: Duration) -> Result<Wait, Stop> {
-        let cuts = [self.faulted_cut(), self.cut_after()];
-        let ends = self.run.faults.iter().map(|fault| fault.period().end);
-        let wait = Wait::at_least_until(
-            ends.fold(cuts[0].at.max(cuts[1].at), Duration::max) + repair_time,
-        );
+        let (cuts, wait) = ([self.faulted_cut(), self.cut_after()], self.wait_until(repair_time));
         if self.layout == Layout::Remote {
             return Ok(wait);
         }
@@ -171,47 +179,50 @@ impl<'a> Examination<'a, '_> {
         // A test that shares its application's host keeps running, and may stop waiting.
         let replays = [self.faulted_replay(wait)?, self.replay(cuts[1], wait)?];
         let timeouts = cuts.iter().zip(&replays).filter_map(|(cut, replay)| cut.timeout_in(replay));
-        let Some(timeout) = timeouts.min() else { return Ok(wait) };
-        self.check.gaps.insert(Gap::ShortWait);
-        Ok(Wait::before(timeout))
+        Ok(timeouts.min().map_or(wait, Wait::before))
+    }
+
+    fn wait_until(&self, repair_time: Duration) -> Wait {
+        let ends = self.run.faults.iter().map(|fault| fault.period().end);
+        let held_at = self.faulted_cut().at.max(self.cut_after().at);
+        Wait::at_least_until(ends.fold(held_at, Duration::max) + repair_time)
     }
 
     /// `None` if the data is right. Learns about the noise only as much as that takes.
-    fn compare(&mut self, wait: Wait) -> Result<Option<Finding>, Stop> {
+    fn compare(&mut self, wait: Wait, noise: &mut Noise) -> Result<Option<Finding>, Stop> {
         let (actual, after) = (self.read_faulted(wait)?, self.read(self.cut_after(), wait)?);
-        let mut noise = Noise::default();
-        if self.accepts(Reference::new(&after, &after, &noise).compare(&actual, Moment::After)) {
+        if self.accepts(Reference::new(&after, &after, noise).compare(&actual, Moment::After)) {
             return Ok(None);
         }
         let mut step = self.encounter.operation.usual.start;
         let mut before = self.read(self.cut_before(step), wait)?;
-        if self.is_right(&Reference::new(&before, &after, &noise), &actual) {
+        if self.is_right(&Reference::new(&before, &after, noise), &actual) {
             return Ok(None);
         }
 
-        self.learn_from_seed(&mut noise, &after, wait)?;
-        if self.is_right(&Reference::new(&before, &after, &noise), &actual) {
+        self.learn_from_seed(noise, &after, wait)?;
+        if self.is_right(&Reference::new(&before, &after, noise), &actual) {
             return Ok(None);
         }
-        if let Wait::Until(time) = wait {
-            let later = self.read(self.cut_after(), Wait::Until(time + IDLE_TIME))?;
+        if let Wait::Until(_) = wait {
+            let later = self.read(self.cut_after(), self.wait_until(LATE_REPAIR_TIME))?;
             noise.learn_from_idling(&after, &later);
         }
-        let reference = Reference::new(&before, &after, &noise);
+        let reference = Reference::new(&before, &after, noise);
         if self.is_right(&reference, &actual) {
             return Ok(None);
         }
 
         // A worker may still have been busy with an earlier request, while the test only polled.
         let differences = reference.compare(&actual, Moment::After).differences;
-        if let Some(earlier) = self.origin(&differences, [&before, &after], &noise, wait)? {
+        if let Some(earlier) = self.origin(&differences, [&before, &after], noise, wait)? {
             (step, before) = earlier;
             self.answer = Answer::Acknowledged;
         }
         if differences.iter().any(|difference| difference.field.is_some()) {
-            self.learn_from_repetition(&mut noise, step, [&before, &after], wait)?;
+            self.learn_from_repetition(noise, step, [&before, &after], wait)?;
         }
-        let reference = Reference::new(&before, &after, &noise);
+        let reference = Reference::new(&before, &after, noise);
         if self.is_right(&reference, &actual) {
             return Ok(None);
         }
@@ -219,7 +230,36 @@ impl<'a> Examination<'a, '_> {
         let Mismatch { differences, ignored } = reference.compare(&actual, Moment::After);
         self.check.ignored.extend(ignored);
         let remains = reference.compare(&actual, Moment::Before).differences;
-        Ok(Some(Finding { step, differences, remains }))
+        let is_of_step =
+            is_related(&reference.compare(&before, Moment::After).differences, &differences);
+        Ok(Some(Finding { step, wait, is_of_step, differences, remains }))
+    }
+
+    /// What is left of a finding after more time. Records that have merely expired are no repair.
+    fn compare_later(&mut self, early: Finding, noise: &Noise) -> Result<Option<Finding>, Stop> {
+        let repair_time = LATE_REPAIR_TIME.max(self.run.recovery);
+        let wait = self.wait(repair_time)?;
+        let (Wait::Until(_), Finding { step, is_of_step, .. }) = (wait, &early) else {
+            return Ok(Some(early));
+        };
+        let actual = self.read_faulted(wait)?;
+        let (before, after) =
+            (self.read(self.cut_before(*step), wait)?, self.read(self.cut_after(), wait)?);
+        let expired = self
+            .read(self.cut_after(), early.wait)?
+            .tables_with_more_than(&after, &noise.random_words);
+        if early.differences.iter().any(|difference| expired.contains(&difference.table)) {
+            return Ok(Some(early));
+        }
+
+        let reference = Reference::new(&before, &after, noise);
+        let [differences, remains] =
+            [Moment::After, Moment::Before].map(|it| reference.compare(&actual, it).differences);
+        if differences != early.differences {
+            self.recovery = repair_time;
+        }
+        let finding = Finding { step: *step, wait, is_of_step: *is_of_step, differences, remains };
+        Ok((!self.is_right(&reference, &actual)).then_some(finding))
     }
 
     /// Whether the operation has taken effect once, or has failed and has had no effect.
@@ -248,12 +288,9 @@ impl<'a> Examination<'a, '_> {
     ) -> Result<Option<(usize, Data)>, Stop> {
         let changes =
             |old| Reference::new(old, after, noise).compare(old, Moment::After).differences;
-        let is_related = |changes: &[Difference]| {
-            changes.iter().any(|change| differences.iter().any(|it| it.table == change.table))
-        };
         let own = changes(before);
         // What an operation leaves behind when it fails is its own, in any table.
-        if is_related(&own) || !own.is_empty() && self.answer == Answer::Failed {
+        if is_related(&own, differences) || !own.is_empty() && self.answer == Answer::Failed {
             return Ok(None);
         }
         let mut last_write = None;
@@ -261,7 +298,7 @@ impl<'a> Examination<'a, '_> {
             let data = self.read(self.cut_before(step), wait)?;
             let changes =
                 Reference::new(&data, after, noise).compare(&data, Moment::After).differences;
-            if is_related(&changes) {
+            if is_related(&changes, differences) {
                 return Ok(Some((step, data)));
             }
             if own.is_empty() && !changes.is_empty() {
@@ -341,8 +378,7 @@ impl<'a> Examination<'a, '_> {
             return Ok(None);
         };
         let (late, noise) = (self.read(after_cut, wait)?, Noise::default());
-        let mut expiring = after.since(&late, &noise.random_words);
-        expiring.retain(|_, sides| sides.new.len() > sides.old.len());
+        let expiring = after.tables_with_more_than(&late, &noise.random_words);
         if expiring.is_empty() {
             return Ok(None);
         }
@@ -354,16 +390,30 @@ impl<'a> Examination<'a, '_> {
         let reference = Reference::new(&before, &after, &noise);
         let mut differences = reference.compare(&actual, Moment::After).differences;
         differences.retain(|it| {
-            (it.deviation, it.counts) == (Deviation::Repeated, None)
-                && expiring.keys().any(|(_, table)| *table == it.table)
+            (it.deviation, it.counts) == (Deviation::Repeated, None) && expiring.contains(&it.table)
         });
         let remains = differences.clone();
-        Ok((!differences.is_empty()).then_some(Finding { step, differences, remains }))
+        Ok((!differences.is_empty()).then_some(Finding {
+            step,
+            wait,
+            is_of_step: true,
+            differences,
+            remains,
+        }))
     }
 
     /// Names a finding after its request, and adds the commits that explain it.
-    fn effect(&mut self, finding: Finding, wait: Wait) -> Result<Effect, Stop> {
-        let Finding { step, differences, remains } = finding;
+    fn effect(&mut self, finding: Finding) -> Result<Effect, Stop> {
+        let Finding { step, wait, is_of_step, differences, remains } = finding;
+        let is_acknowledged = self.answer != Answer::Failed;
+        if is_acknowledged
+            && !is_of_step
+            && differences.iter().all(|it| it.deviation == Deviation::Other)
+        {
+            let remains = differences.iter().map(Difference::name).collect();
+            return Ok(Effect::new(RECOVERY.to_owned(), true, Vec::new(), differences, remains));
+        }
+
         let (first, cuts) =
             (&self.encounter.usual.all[step], [self.faulted_cut(), self.cut_after()]);
         let replays = [self.faulted_replay(wait)?, self.replay(cuts[1], wait)?];
@@ -376,9 +426,10 @@ impl<'a> Examination<'a, '_> {
         let commits = Commits::new(runs, self.stores, tables, self.parts);
 
         let request = &first.exchange.request;
-        let operation = match (commits.first(), first.name.split_once(':')) {
+        let own_name = if is_own { self.encounter.name() } else { &first.name };
+        let operation = match (commits.first(), own_name.split_once(':')) {
             // Requests over TLS are told apart by what they write.
-            (Some(commit), _) if name::is_opaque(&first.name) && !name::is_opaque(commit) => {
+            (Some(commit), _) if name::is_opaque(own_name) && !name::is_opaque(commit) => {
                 format!("the request with {commit}")
             }
             // Each case chooses keys of its own.
@@ -387,11 +438,10 @@ impl<'a> Examination<'a, '_> {
             {
                 format!("{start}:*")
             }
-            _ => first.name.clone(),
+            _ => own_name.to_owned(),
         };
-        let (writes, is_acknowledged) = (commits.writes(), self.answer != Answer::Failed);
         let remains = remains.iter().map(Difference::name).collect();
-        Ok(Effect::new(operation, is_acknowledged, writes, differences, remains))
+        Ok(Effect::new(operation, is_acknowledged, commits.writes(), differences, remains))
     }
 
     fn faulted_cut(&self) -> Cut<'a> {
@@ -442,6 +492,11 @@ impl<'a> Examination<'a, '_> {
         }
         if data.stores.is_empty() { Err(Gap::Forgetful.into()) } else { Ok(data) }
     }
+}
+
+/// Whether two lists of differences have a table in common.
+fn is_related(one: &[Difference], other: &[Difference]) -> bool {
+    one.iter().any(|difference| other.iter().any(|it| it.table == difference.table))
 }
 
 /// The stores that the faults have restarted, and that are `volatile` or keep nothing in files.

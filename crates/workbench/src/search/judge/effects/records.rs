@@ -96,6 +96,10 @@ fn of_key(line: &str) -> Option<Vec<Record>> {
         record
     };
     let Value::Array(items) = value else { return Some(vec![record(&[("", value)])]) };
+    if items.chunks(2).all(is_member_with_score) {
+        let of_member = |pair: &[Value]| record(&[("", &pair[0]), ("score", &pair[1])]);
+        return Some(items.chunks(2).map(of_member).collect());
+    }
     let Some(entries) = items.iter().map(hash_entry).collect::<Option<Vec<_>>>() else {
         return Some(items.iter().map(|item| record(&[("", item)])).collect());
     };
@@ -104,6 +108,12 @@ fn of_key(line: &str) -> Option<Vec<Record>> {
     }
     let of_entry = |&(name, value)| record(&[("field", &Value::from(name)), ("", value)]);
     Some(entries.iter().map(of_entry).collect())
+}
+
+/// A sorted set lists each member before its score.
+fn is_member_with_score(pair: &[Value]) -> bool {
+    let is_number = |text: &str| text.parse::<f64>().is_ok();
+    matches!(pair, [Value::String(member), Value::String(score)] if !is_number(member) && is_number(score))
 }
 
 fn hash_entry(item: &Value) -> Option<(&str, &Value)> {
@@ -244,6 +254,7 @@ mod tests {
             (r#"["0","n","3"]"#, "n: value=3"),
             (r#"["0","job","{\"state\":\"new\"}"]"#, "job: state=new"),
             (r#"["0","queue",["a","a"]]"#, "queue: value=a; queue: value=a"),
+            (r#"["0","due",["a","1","b","2"]]"#, "due: score=1 value=a; due: score=2 value=b"),
             (r#"["0","user",[["age","3"],["name","x"]]]"#, "user: age=3 name=x"),
             (r#"["0","h",[["17","x"],["18","y"]]]"#, "h: field=17 value=x; h: field=18 value=y"),
             (r"INSERT INTO `t` (`a`, `b`) VALUES (1,'x,\'y');", "t: a=1 b=x,'y"),

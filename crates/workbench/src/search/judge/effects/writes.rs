@@ -1,6 +1,6 @@
 //! Names the commits behind a difference in the data. They explain it, and decide nothing.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
@@ -49,11 +49,19 @@ impl Commits {
                 && unsynced.iter().any(|table| mentions(name, table))
         };
 
+        // The second half of the wait has only the writes of an idle service.
+        let idle_from = (runs[1].1.end + runs[1].0.ended.saturating_sub(runs[1].0.ready)) / 2;
+        let late = requests[1].iter().filter(|(it, _)| it.synced_at > Some(idle_from));
+        let idle = BTreeSet::from_iter(late.map(|(_, name)| name));
+
         let (mut names, mut awaited) = ([Vec::new(), Vec::new()], Vec::new());
         for (side, (_, period)) in runs.iter().enumerate() {
             for (exchange, name) in &requests[side] {
                 let is_awaited = period.contains(&exchange.request.at);
-                if exchange.synced_at.is_some() || is_awaited && is_unsynced_write(name) {
+                let is_write =
+                    exchange.synced_at.is_some() || is_awaited && is_unsynced_write(name);
+                let is_related = tables.iter().any(|table| mentions(name, table));
+                if is_write && (!idle.contains(name) || is_awaited && is_related) {
                     names[side].push(name.clone());
                     awaited.extend(is_awaited.then(|| name.clone()));
                 }
@@ -98,11 +106,16 @@ impl Commits {
         }
         writes.extend(missing.into_iter().rev());
 
-        // A retry also repeats its harmless writes.
-        let is_repeated = |write: &Write| write.outcome == WriteOutcome::Repeated;
-        if writes.iter().any(|write| is_repeated(write) && is_related(&write.name)) {
-            writes.retain(|write| !is_repeated(write) || is_related(&write.name));
+        // A retry also repeats its harmless writes, and most other writes have nothing to do with it.
+        let repeated = writes.iter().filter(|it| it.outcome == WriteOutcome::Repeated);
+        let causes = BTreeSet::from_iter(repeated.map(|it| it.name.clone()).filter(is_related));
+        if !causes.is_empty() {
+            writes.retain(|write| causes.contains(&write.name));
         }
+
+        // Equal lines follow each other, so that a row can count them.
+        let order = writes.clone();
+        writes.sort_by_key(|write| order.iter().position(|first| first == write));
         writes
     }
 }

@@ -42,7 +42,10 @@ impl CaseRow {
     /// Its [title](Self::title) in at most this many characters.
     pub fn title_within(&self, limit_chars: usize) -> String {
         let (None, Some(template)) = (self.effect(), &self.template) else {
-            return without_middle(&escape(&self.headline()), limit_chars);
+            // One operation may have several rows.
+            let first = self.effect().and_then(|effect| effect.differences.first());
+            let difference = first.map(|it| format!(": {it}")).unwrap_or_default();
+            return without_middle(&escape(&(self.headline() + &difference)), limit_chars);
         };
         let lines = Vec::from_iter(template.as_str().lines().map(escape));
         let message = lines.join(" ");

@@ -107,7 +107,7 @@ fn the_writes_of_an_idle_service_hide_no_others_in_their_tables() {
             (
                 reference,
                 "count beats 8; count orders 2; event order 2; event order 2",
-                "`count.3` has changed more than once; 2 records in `event`, not 1",
+                "2 records in `event`, not 1; `count.3` has changed more than once",
             ),
         ],
     );
