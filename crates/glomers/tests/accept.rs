@@ -27,14 +27,14 @@ fn finished_results_are_filtered_and_stay_complete() {
     let first = rows(sweep(&sandbox, 1, "--out results --format json").expect_code(2));
     let accepted = sandbox.glomers(format!("accept {}", name(&first[0])));
     accepted.expect_code(0).expect_said(&[&read(&sandbox, "bank.accepted.toml")]);
-    sweep(&sandbox, 2, "--out results").expect_code(0).expect_said(&["Reused 1 of 4"]);
-    sandbox.glomers("merge results").expect_code(0).expect_said(&["3 accepted"]);
+    sweep(&sandbox, 2, "--out results").expect_code(0).expect_said(&["Reused 1 of 2"]);
+    sandbox.glomers("merge results").expect_code(0).expect_said(&["2 accepted"]);
 
     sandbox.write("bank.accepted.toml", "[[failure]]\nmessage = 'got 8…'\ncases = ['…']");
     let merged = sandbox.glomers("merge results");
     merged.expect_code(2).expect_said(&[
         name(&first[0]),
-        "3 to review",
+        "2 to review",
         "matched nothing",
         "got 8…",
     ]);

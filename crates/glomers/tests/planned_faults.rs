@@ -91,7 +91,8 @@ fn a_lost_request_outlasts_the_retries_of_a_driver() {
 #[test]
 fn no_fault_is_aimed_at_a_fixture() {
     let Some(sandbox) = shop_with_resets("fills") else { return };
-    sweep_of(&sandbox, 4, "--strategy points").expect_code(0).expect_said(&["Tried 4 of 4"]);
+    // Each of the two other requests has two faults, and those of the API are also lost repeatedly.
+    sweep_of(&sandbox, 5, "--strategy points").expect_code(0).expect_said(&["Tried 5 of 5"]);
 }
 
 #[test]

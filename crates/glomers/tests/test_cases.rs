@@ -175,7 +175,7 @@ fn a_failure_in_the_probe_is_the_first_seed() {
 
 #[test]
 fn a_budget_must_last_for_each_write_and_a_pass_states_its_coverage() {
-    // One execution has one fault for each case, and this case has two writes.
+    // This case has two writes.
     let Some(sandbox) = bank("counts", "deposit", &format!("repeat = false\n{API}")) else {
         return;
     };
@@ -184,7 +184,7 @@ fn a_budget_must_last_for_each_write_and_a_pass_states_its_coverage() {
     sandbox.glomers("merge results").expect_code(2);
     let ended = short();
     let last = ended.expect_code(0).stdout.lines().last().expect("it has a verdict");
-    assert!(last.contains("; 2 of ") && last.ends_with(" planned faults"), "{last}");
+    assert!(last.contains("; 2 of ") && last.ends_with(" after 0 of 2 faults"), "{last}");
     sandbox.glomers("merge results").expect_code(0).expect_said(&[last]);
 }
 

@@ -409,7 +409,7 @@ impl<'a> Runner<'a> {
             }
         }
         if let Some(test) = &mut self.test {
-            test.await_restart(&self.cluster, &mut self.world);
+            test.await_restart(&mut self.world, |world| self.cluster.is_restarting(world));
         }
         let stop = self.stop_at.filter(|at| *at > self.elapsed()).map(|at| self.in_world(at));
         let restart = self.cluster.next_restart();

@@ -35,7 +35,6 @@ pub(crate) use self::record::{CaseFailure, CaseRun, TestRecord, likely_case};
 use self::restraint::Restraint;
 use self::traffic::ExecutionTraffic;
 pub(crate) use self::traffic::TEARDOWN;
-use super::cluster::Cluster;
 use crate::plan::cluster_file::definition::TestOptions;
 use crate::plan::suite::{SuiteEnd, SuiteReport};
 use crate::plan::test::TestPlan;
@@ -124,9 +123,13 @@ impl TestHost {
     }
 
     /// In the replay of a batch, holds the test while a server restarts. Call it before each turn.
-    pub(super) fn await_restart(&mut self, cluster: &Cluster, world: &mut World) {
+    pub(super) fn await_restart(
+        &mut self,
+        world: &mut World,
+        is_restarting: impl FnOnce(&World) -> bool,
+    ) {
         if self.rules.earlier.has_fault_per_case {
-            self.holds.await_restart(cluster.is_restarting(world), world);
+            self.holds.await_restart(is_restarting(world), world);
         }
     }
 

@@ -48,7 +48,7 @@ impl Records {
     }
 }
 
-/// Each invalid byte becomes a character of its own, so that different binary values stay different.
+/// Each invalid byte becomes a character of its own, so that binary values stay distinct.
 fn to_text(line: &[u8]) -> String {
     let mut text = String::with_capacity(line.len());
     for chunk in line.utf8_chunks() {

@@ -85,8 +85,8 @@ impl Difference {
         }
     }
 
-    /// What it has in common with the same difference after another fault. A table that gets no
-    /// record may have another defect than one that gets too few.
+    /// What it has in common with the same difference after another fault. No record and too few
+    /// records may come from different defects.
     pub(crate) fn identity(&self) -> String {
         let is_empty = matches!(self.counts, Some([0, _]));
         format!("{} {} {is_empty}", self.name(), self.deviation as u8)

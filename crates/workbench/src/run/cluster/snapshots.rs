@@ -1,6 +1,7 @@
 //! Reads the data of the stores with their key `state`, at the times that a plan lists.
 //!
-//! A host's launcher runs the command, and logs its output as [`StateLine`]s. No such run is stored.
+//! A host's launcher runs the command, and logs its output as [`StateLine`]s. No such run is
+//! stored.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -28,8 +28,8 @@ pub(super) fn has_visible_effect(plan: &Plan, account: &Account) -> bool {
     plan.test_rules.ends_early && account.hits().next().is_some() && plan.reads_state()
 }
 
-/// Adds the rulings to a run. A held test gives the service `recovery` after the faults. Returns how
-/// far the data was compared, if the run has one planned fault.
+/// Adds the rulings to a run. A held test gives the service `recovery` after the faults. Returns
+/// how far the data was compared, if the run has one planned fault.
 pub(super) fn add_rulings(
     plan: &CheckedPlan,
     run: &mut Conclusion,

@@ -121,7 +121,7 @@ impl TableComparison<'_> {
         rest
     }
 
-    /// Adds the fields in which the most similar records differ, and the count of the other records.
+    /// Adds the fields in which the most similar records differ, and the count of the others.
     fn describe(&self, table: &str, mut sides: Sides, mismatch: &mut Mismatch) {
         let surplus = sides.new.len().cast_signed() - sides.old.len().cast_signed();
         for (actual, expected) in sides.take_pairs(|_, _| true) {
@@ -161,7 +161,7 @@ impl TableComparison<'_> {
             };
             match self.variation(actual, expected, field) {
                 Some(variation) => {
-                    _ = ignored.insert(IgnoredData { name: difference.name(), variation })
+                    ignored.insert(IgnoredData { name: difference.name(), variation });
                 }
                 None => differences.push(difference),
             }

@@ -1,8 +1,12 @@
 //! The readings that one fault needs. Most faults leave the data exactly as it is without them, and
 //! need only one. Each further reading is taken only while a difference remains.
+//!
+//! - `replays`: the readings; `variants`: those that show the noise; `naming`: the result in words.
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
+mod naming;
+mod replays;
+mod variants;
+
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
@@ -13,27 +17,20 @@ use super::encounter::{Answer, Encounter, case_at};
 use super::noise::Noise;
 use super::operation::{Layout, Operation, Steps};
 use super::readings::{self, Cut, Wait};
-use super::writes::Commits;
 use super::{Anomaly, Examined, FaultedRun, Stop};
 use crate::plan::Plan;
-use crate::plan::cases::{DataCheck, Deviation, Difference, Effect, Flaw, Gap};
+use crate::plan::cases::{DataCheck, Deviation, Difference, Flaw, Gap};
 use crate::run::account::Account;
-use crate::run::nemeses::Fault;
-use crate::run::nemeses::script::Statement;
-use crate::run::requests::name;
 use crate::search::bypass::bypassed_stores;
-use crate::search::judge::baselines::{Baselines, FixedParts, observing, varied, without_fault};
+use crate::search::judge::baselines::{Baselines, FixedParts, observing, without_fault};
 use crate::search::judge::runs::{Abort, Runs};
-use crate::workloads::test_program::execution;
 
 /// A service gets this long to repair its data. Reconcilers and the visibility timeouts of queues
 /// commonly take up to a minute and a half.
 const REPAIR_TIME: Duration = Duration::from_secs(120);
-/// A difference that remains gets this long in all. A queue may have to expire a lease, find the job
-/// and back off before it retries.
+/// A difference that remains gets this long in all. A queue may have to expire a lease, find the
+/// job and back off before it retries.
 const LATE_REPAIR_TIME: Duration = Duration::from_secs(290);
-/// The name of the operation, if a difference has nothing to do with any request.
-const RECOVERY: &str = "the recovery";
 /// Work in the background is traced to one of this many earlier requests.
 const MAX_EARLIER_STEPS: usize = 4;
 
@@ -129,7 +126,7 @@ pub(super) fn examine(
     Ok(Examined { check: examination.check, anomaly, recovery: examination.recovery })
 }
 
-impl<'a> Examination<'a, '_> {
+impl Examination<'_, '_> {
     fn anomaly(&mut self) -> Result<Option<Anomaly>, Stop> {
         let (wait, mut noise) = (self.wait(REPAIR_TIME)?, Noise::default());
         if let Wait::For(_) = wait {
@@ -167,25 +164,6 @@ impl<'a> Examination<'a, '_> {
         let needs_symptom = self.answer == Answer::MaybeHidden && !is_repeated;
         let effect = self.effect(finding)?;
         Ok(Some(Anomaly { effect, flaw, needs_symptom, case: encounter.case.clone() }))
-    }
-
-    /// When to read the data, so that the service has had this time after the faults and the hold.
-    fn wait(&mut self, repair_time: Duration) -> Result<Wait, Stop> {
-        let (cuts, wait) = ([self.faulted_cut(), self.cut_after()], self.wait_until(repair_time));
-        if self.layout == Layout::Remote {
-            return Ok(wait);
-        }
-
-        // A test that shares its application's host keeps running, and may stop waiting.
-        let replays = [self.faulted_replay(wait)?, self.replay(cuts[1], wait)?];
-        let timeouts = cuts.iter().zip(&replays).filter_map(|(cut, replay)| cut.timeout_in(replay));
-        Ok(timeouts.min().map_or(wait, Wait::before))
-    }
-
-    fn wait_until(&self, repair_time: Duration) -> Wait {
-        let ends = self.run.faults.iter().map(|fault| fault.period().end);
-        let held_at = self.faulted_cut().at.max(self.cut_after().at);
-        Wait::at_least_until(ends.fold(held_at, Duration::max) + repair_time)
     }
 
     /// `None` if the data is right. Learns about the noise only as much as that takes.
@@ -242,7 +220,10 @@ impl<'a> Examination<'a, '_> {
         let (Wait::Until(_), Finding { step, is_of_step, .. }) = (wait, &early) else {
             return Ok(Some(early));
         };
-        let actual = self.read_faulted(wait)?;
+        let actual = match self.read_faulted(wait) {
+            Err(Stop::NotJudged(_)) => return Ok(Some(early)),
+            reading => reading?,
+        };
         let (before, after) =
             (self.read(self.cut_before(*step), wait)?, self.read(self.cut_after(), wait)?);
         let expired = self
@@ -308,58 +289,6 @@ impl<'a> Examination<'a, '_> {
         Ok(last_write)
     }
 
-    fn learn_from_seed(&mut self, noise: &mut Noise, after: &Data, wait: Wait) -> Result<(), Stop> {
-        let plan = varied(self.usual_plan);
-        let execution = self.encounter.case.execution.index;
-        let step = self.encounter.operation.usual.start;
-        if let Some([_, other]) = self.read_variant(&plan, execution, step, wait)? {
-            noise.learn_from_seed(after, &other);
-        }
-        Ok(())
-    }
-
-    fn learn_from_repetition(
-        &mut self,
-        noise: &mut Noise,
-        step: usize,
-        first: [&Data; 2],
-        wait: Wait,
-    ) -> Result<(), Stop> {
-        if self.usual_plan.test_options().runs_once || !self.run.earlier.is_empty() {
-            return Ok(());
-        }
-        let plan = Plan { operations: Some(vec![execution(0); 2]), ..self.usual_plan.clone() };
-        let plan = Plan { time_limit: plan.time_limit + self.encounter.usual.end, ..plan };
-        if let Some([before, after]) = self.read_variant(&plan, 1, step, wait)? {
-            noise.learn_from_repetition(first, [&before, &after]);
-        }
-        Ok(())
-    }
-
-    /// The data before a step and after the operation, in one execution of another run without the
-    /// fault. `None` if that run does not get there.
-    fn read_variant(
-        &mut self,
-        plan: &Plan,
-        execution: usize,
-        step: usize,
-        wait: Wait,
-    ) -> Result<Option<[Data; 2]>, Stop> {
-        let (run, Encounter { usual, operation, .. }) =
-            (&*self.baselines.run(plan.clone(), self.runs)?, self.encounter);
-        let Some(steps) = Steps::of(run, execution, self.layout, self.parts) else {
-            return Ok(None);
-        };
-        let start = steps.before(steps.counterpart(usual, step));
-        let end = steps.after(steps.counterpart(usual, operation.usual.end));
-        let wait = wait.delayed(end.saturating_sub(self.cut_after().at));
-        let mut read = |at| {
-            let replay = self.replay(Cut { plan, run, layout: self.layout, at }, wait)?;
-            Ok::<_, Stop>(readings::data(&replay))
-        };
-        Ok(read(start)?.zip(read(end)?).map(Into::into))
-    }
-
     /// A number that the operation has changed twice, in a record that expires before the wait
     /// ends. A rate limit has such counters. Only a repeated request can have done that.
     fn expired_repetition(&mut self, wait: Wait) -> Result<Option<Finding>, Stop> {
@@ -401,116 +330,9 @@ impl<'a> Examination<'a, '_> {
             remains,
         }))
     }
-
-    /// Names a finding after its request, and adds the commits that explain it.
-    fn effect(&mut self, finding: Finding) -> Result<Effect, Stop> {
-        let Finding { step, wait, is_of_step, differences, remains } = finding;
-        let is_acknowledged = self.answer != Answer::Failed;
-        if is_acknowledged
-            && !is_of_step
-            && differences.iter().all(|it| it.deviation == Deviation::Other)
-        {
-            let remains = differences.iter().map(Difference::name).collect();
-            return Ok(Effect::new(RECOVERY.to_owned(), true, Vec::new(), differences, remains));
-        }
-
-        let (first, cuts) =
-            (&self.encounter.usual.all[step], [self.faulted_cut(), self.cut_after()]);
-        let replays = [self.faulted_replay(wait)?, self.replay(cuts[1], wait)?];
-        let is_own = step == self.encounter.operation.usual.start;
-        let runs = [0, 1].map(|side| {
-            let end = if is_own { cuts[side].at } else { self.encounter.usual.after(step + 1) };
-            (&*replays[side], first.at()..end)
-        });
-        let tables = differences.iter().chain(&remains).map(|it| it.table.clone()).collect();
-        let commits = Commits::new(runs, self.stores, tables, self.parts);
-
-        let request = &first.exchange.request;
-        let own_name = if is_own { self.encounter.name() } else { &first.name };
-        let operation = match (commits.first(), own_name.split_once(':')) {
-            // Requests over TLS are told apart by what they write.
-            (Some(commit), _) if name::is_opaque(own_name) && !name::is_opaque(commit) => {
-                format!("the request with {commit}")
-            }
-            // Each case chooses keys of its own.
-            (_, Some((start, _)))
-                if self.stores.contains(&request.dest) && !name::is_route(start) =>
-            {
-                format!("{start}:*")
-            }
-            _ => own_name.to_owned(),
-        };
-        let remains = remains.iter().map(Difference::name).collect();
-        Ok(Effect::new(operation, is_acknowledged, commits.writes(), differences, remains))
-    }
-
-    fn faulted_cut(&self) -> Cut<'a> {
-        let at = self.encounter.actual.after(self.encounter.operation.actual_end);
-        Cut { plan: self.faulted_plan, run: self.run.account, layout: self.layout, at }
-    }
-
-    fn cut_after(&self) -> Cut<'a> {
-        let at = self.encounter.usual.after(self.encounter.operation.usual.end);
-        Cut { plan: self.usual_plan, run: self.usual_run, layout: self.layout, at }
-    }
-
-    fn cut_before(&self, step: usize) -> Cut<'a> {
-        Cut { at: self.encounter.usual.before(step), ..self.cut_after() }
-    }
-
-    /// A replay without the fault, which the seeds of a sweep share.
-    fn replay(&mut self, cut: Cut<'_>, wait: Wait) -> Result<Arc<Account>, Stop> {
-        let replay = self.baselines.run(cut.plan(wait), self.runs)?;
-        if cut.is_repeated_in(&replay) { Ok(replay) } else { Err(Abort::Diverged.into()) }
-    }
-
-    fn faulted_replay(&mut self, wait: Wait) -> Result<Arc<Account>, Stop> {
-        let cut = self.faulted_cut();
-        let replay = self.runs.execute(cut.plan(wait))?;
-        if cut.is_repeated_in(&replay) { Ok(replay) } else { Err(Abort::Diverged.into()) }
-    }
-
-    fn read(&mut self, cut: Cut<'_>, wait: Wait) -> Result<Data, Stop> {
-        Ok(readings::data(&*self.replay(cut, wait)?).ok_or(Gap::StateFailed)?)
-    }
-
-    /// The data under the fault, without the stores that were allowed to forget theirs.
-    fn read_faulted(&mut self, wait: Wait) -> Result<Data, Stop> {
-        let replay = self.faulted_replay(wait)?;
-        if replay.hits().count()
-            <= self.run.earlier.len().min(replay.faults.len().saturating_sub(1))
-        {
-            return Err(Gap::NotRepeated.into());
-        }
-        let mut data = readings::data(&replay).ok_or(Gap::StateFailed)?;
-        if data.stores.len() < self.stores.len() {
-            self.check.gaps.insert(Gap::StateFailed);
-        }
-        for store in forgetful_stores(self.run) {
-            data.stores.remove(&store);
-            self.check.gaps.insert(Gap::Forgetful);
-        }
-        if data.stores.is_empty() { Err(Gap::Forgetful.into()) } else { Ok(data) }
-    }
 }
 
 /// Whether two lists of differences have a table in common.
 fn is_related(one: &[Difference], other: &[Difference]) -> bool {
     one.iter().any(|difference| other.iter().any(|it| it.table == difference.table))
-}
-
-/// The stores that the faults have restarted, and that are `volatile` or keep nothing in files.
-fn forgetful_stores(run: &FaultedRun<'_>) -> BTreeSet<NodeId> {
-    let restarts = |statement: &Statement, host: &NodeId| match &statement.fault {
-        Some(Fault::Kill(hosts) | Fault::Deploy(hosts)) => hosts.contains(host),
-        _ => false,
-    };
-    let mut stores = BTreeSet::new();
-    for (host, files) in run.plan.hosts().into_iter().zip(&run.account.file_uses) {
-        let is_forgetful = host.is_volatile || !(files.has_synced || files.has_written);
-        if host.has_state && is_forgetful && run.faults.iter().any(|it| restarts(it, &host.name)) {
-            stores.insert(host.name);
-        }
-    }
-    stores
 }

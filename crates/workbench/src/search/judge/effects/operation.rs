@@ -169,7 +169,7 @@ impl Operation {
             common + usize::from(common == rest.len() && common == following.len())
         };
 
-        // A later request with the same name may be a retry, until an attempt has clearly succeeded.
+        // A later request with the same name may be a retry, until one has clearly succeeded.
         let mut ends = vec![first_end];
         let mut is_done = actual.all[group.start.min(first_end)..first_end].iter().all(|step| {
             let is_undisturbed = step.replied_at().is_some_and(|at| at < start);

@@ -113,7 +113,8 @@ fn of_key(line: &str) -> Option<Vec<Record>> {
 /// A sorted set lists each member before its score.
 fn is_member_with_score(pair: &[Value]) -> bool {
     let is_number = |text: &str| text.parse::<f64>().is_ok();
-    matches!(pair, [Value::String(member), Value::String(score)] if !is_number(member) && is_number(score))
+    let [Value::String(member), Value::String(score)] = pair else { return false };
+    !is_number(member) && is_number(score)
 }
 
 fn hash_entry(item: &Value) -> Option<(&str, &Value)> {

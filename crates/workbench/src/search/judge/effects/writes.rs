@@ -33,7 +33,7 @@ impl Commits {
         tables: Vec<String>,
         parts: &FixedParts,
     ) -> Self {
-        let requests = runs.each_ref().map(|(run, period)| {
+        let requests = runs.map(|(run, period)| {
             let mut named = Vec::from_iter(run.exchanges.iter().zip(parts.names(&run.exchanges)));
             named.retain(|(Exchange { request, arrived_at, .. }, _)| {
                 request.at >= period.start && arrived_at.is_some() && stores.contains(&request.dest)
@@ -106,7 +106,7 @@ impl Commits {
         }
         writes.extend(missing.into_iter().rev());
 
-        // A retry also repeats its harmless writes, and most other writes have nothing to do with it.
+        // A retry also repeats its harmless writes, and the other writes explain nothing.
         let repeated = writes.iter().filter(|it| it.outcome == WriteOutcome::Repeated);
         let causes = BTreeSet::from_iter(repeated.map(|it| it.name.clone()).filter(is_related));
         if !causes.is_empty() {

@@ -84,8 +84,8 @@ fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
     trials
 }
 
-/// Pauses a server at each request that another one sends too. Such servers may share a lease, which
-/// can end between any check and the write that relies on it.
+/// Pauses a server at each request that another one sends too. Such servers may share a lease,
+/// which can end between any check and the write that relies on it.
 fn pauses_of_rivals(hosts: &[PlannedHost], survey: &Survey) -> Vec<Trial> {
     let is_server = |name: &NodeId| hosts.iter().any(|it| it.name == *name && !it.kind.is_driver());
     let mut calls = Vec::from_iter(&survey.points);

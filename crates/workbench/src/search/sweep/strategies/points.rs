@@ -183,7 +183,10 @@ mod tests {
                 after_kill_of: None,
                 context: Context { has_sleep, ..Context::default() },
             };
-            assert_eq!(loses_retries(&Survey::default(), &point), expected, "{point}");
+            let survey = Survey { stores: [point.dest.clone()].into(), ..Survey::default() };
+            assert_eq!(loses_retries(&survey, &point), expected, "{point}");
+            let is_to_application = src == TEST;
+            assert!(!(is_to_application && loses_retries(&Survey::default(), &point)), "{point}");
         }
     }
 }

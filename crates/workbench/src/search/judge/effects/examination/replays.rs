@@ -1,0 +1,103 @@
+//! Where each replay holds the test, and when it reads the data.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use glomers_protocol::NodeId;
+
+use super::Examination;
+use crate::plan::cases::Gap;
+use crate::run::account::Account;
+use crate::run::nemeses::Fault;
+use crate::run::nemeses::script::Statement;
+use crate::search::judge::effects::data::Data;
+use crate::search::judge::effects::operation::Layout;
+use crate::search::judge::effects::readings::{self, Cut, Wait};
+use crate::search::judge::effects::{FaultedRun, Stop};
+use crate::search::judge::runs::Abort;
+
+impl<'a> Examination<'a, '_> {
+    /// When to read the data, so that the service has had this time after the faults and the hold.
+    pub(super) fn wait(&mut self, repair_time: Duration) -> Result<Wait, Stop> {
+        let (cuts, wait) = ([self.faulted_cut(), self.cut_after()], self.wait_until(repair_time));
+        if self.layout == Layout::Remote {
+            return Ok(wait);
+        }
+
+        // A test that shares its application's host keeps running, and may stop waiting.
+        let replays = [self.faulted_replay(wait)?, self.replay(cuts[1], wait)?];
+        let timeouts = cuts.iter().zip(&replays).filter_map(|(cut, replay)| cut.timeout_in(replay));
+        Ok(timeouts.min().map_or(wait, Wait::before))
+    }
+
+    pub(super) fn wait_until(&self, repair_time: Duration) -> Wait {
+        let ends = self.run.faults.iter().map(|fault| fault.period().end);
+        let held_at = self.faulted_cut().at.max(self.cut_after().at);
+        Wait::at_least_until(ends.fold(held_at, Duration::max) + repair_time)
+    }
+
+    pub(super) fn faulted_cut(&self) -> Cut<'a> {
+        let at = self.encounter.actual.after(self.encounter.operation.actual_end);
+        Cut { plan: self.faulted_plan, run: self.run.account, layout: self.layout, at }
+    }
+
+    pub(super) fn cut_after(&self) -> Cut<'a> {
+        let at = self.encounter.usual.after(self.encounter.operation.usual.end);
+        Cut { plan: self.usual_plan, run: self.usual_run, layout: self.layout, at }
+    }
+
+    pub(super) fn cut_before(&self, step: usize) -> Cut<'a> {
+        Cut { at: self.encounter.usual.before(step), ..self.cut_after() }
+    }
+
+    /// A replay without the fault, which the seeds of a sweep share.
+    pub(super) fn replay(&mut self, cut: Cut<'_>, wait: Wait) -> Result<Arc<Account>, Stop> {
+        let replay = self.baselines.run(cut.plan(wait), self.runs)?;
+        if cut.is_repeated_in(&replay) { Ok(replay) } else { Err(Abort::Diverged.into()) }
+    }
+
+    pub(super) fn faulted_replay(&mut self, wait: Wait) -> Result<Arc<Account>, Stop> {
+        let cut = self.faulted_cut();
+        let replay = self.runs.execute(cut.plan(wait))?;
+        if cut.is_repeated_in(&replay) { Ok(replay) } else { Err(Abort::Diverged.into()) }
+    }
+
+    pub(super) fn read(&mut self, cut: Cut<'_>, wait: Wait) -> Result<Data, Stop> {
+        Ok(readings::data(&*self.replay(cut, wait)?).ok_or(Gap::StateFailed)?)
+    }
+
+    /// The data under the fault, without the stores that were allowed to forget theirs.
+    pub(super) fn read_faulted(&mut self, wait: Wait) -> Result<Data, Stop> {
+        let replay = self.faulted_replay(wait)?;
+        let start = replay.ready + self.encounter.start;
+        if !replay.hits().any(|fault| fault.end >= start) {
+            return Err(Gap::NotRepeated.into());
+        }
+        let mut data = readings::data(&replay).ok_or(Gap::StateFailed)?;
+        if data.stores.len() < self.stores.len() {
+            self.check.gaps.insert(Gap::StateFailed);
+        }
+        for store in forgetful_stores(self.run) {
+            data.stores.remove(&store);
+            self.check.gaps.insert(Gap::Forgetful);
+        }
+        if data.stores.is_empty() { Err(Gap::Forgetful.into()) } else { Ok(data) }
+    }
+}
+
+/// The stores that the faults have restarted, and that are `volatile` or keep nothing in files.
+fn forgetful_stores(run: &FaultedRun<'_>) -> BTreeSet<NodeId> {
+    let restarts = |statement: &Statement, host: &NodeId| match &statement.fault {
+        Some(Fault::Kill(hosts) | Fault::Deploy(hosts)) => hosts.contains(host),
+        _ => false,
+    };
+    let mut stores = BTreeSet::new();
+    for (host, files) in run.plan.hosts().into_iter().zip(&run.account.file_uses) {
+        let is_forgetful = host.is_volatile || !(files.has_synced || files.has_written);
+        if host.has_state && is_forgetful && run.faults.iter().any(|it| restarts(it, &host.name)) {
+            stores.insert(host.name);
+        }
+    }
+    stores
+}
