@@ -28,12 +28,12 @@ impl Commits {
     /// Each run comes with the period of its operation. If no commit mentions one of the `tables`,
     /// its store does not sync that table, and the operation's requests that do take their place.
     pub(super) fn new(
-        runs: [(&Account, Range<Duration>); 2],
+        runs: &[(&Account, Range<Duration>); 2],
         stores: &[NodeId],
         tables: Vec<String>,
         parts: &FixedParts,
     ) -> Self {
-        let requests = runs.map(|(run, period)| {
+        let requests = runs.each_ref().map(|(run, period)| {
             let mut named = Vec::from_iter(run.exchanges.iter().zip(parts.names(&run.exchanges)));
             named.retain(|(Exchange { request, arrived_at, .. }, _)| {
                 request.at >= period.start && arrived_at.is_some() && stores.contains(&request.dest)

@@ -32,7 +32,7 @@ impl Examination<'_, '_> {
             (&*replays[side], first.at()..end)
         });
         let tables = differences.iter().chain(&remains).map(|it| it.table.clone()).collect();
-        let commits = Commits::new(runs, self.stores, tables, self.parts);
+        let commits = Commits::new(&runs, self.stores, tables, self.parts);
 
         let request = &first.exchange.request;
         let own_name = if is_own { self.encounter.name() } else { &first.name };
