@@ -76,7 +76,7 @@ fn other_seeds_show_what_varies_in_a_message() {
     let Some(sandbox) = bank("apologizes names", "deposit", API) else { return };
     sweep(&sandbox, 1, "").expect_code(2);
     sandbox.glomers("accept").expect_said(&["\"account <*>: got 7, not 101\""]);
-    sweep(&sandbox, 2, "").expect_code(0).expect_said(&["3 accepted"]);
+    sweep(&sandbox, 2, "").expect_code(0).expect_said(&["2 accepted"]);
     build(&sandbox, "guesses names");
     sweep(&sandbox, 1, "").expect_code(2);
 }
@@ -120,7 +120,7 @@ fn an_effect_is_accepted_only_explicitly_and_can_be_kept() {
     sandbox.glomers("keep").expect_code(0);
     sandbox.glomers("accept").expect_said(&["Nothing new", "takes effect twice"]);
     sandbox.glomers("replay regressions").expect_code(1);
-    sandbox.glomers("accept 1").expect_said(&["effect.writes = [\"add requests\"]"]);
+    sandbox.glomers("accept 1").expect_said(&["effect.data = [\"*:requests\"]"]);
     sandbox.glomers("replay regressions").expect_code(0);
 }
 

@@ -99,10 +99,10 @@ fn the_states_of_the_guide_tell_a_harmless_retry_from_a_doubled_write() {
         sandbox.write("test.sh", format!("{set} || {set}\n{add} || {add}\n"));
         let test = format!("[test]\nsetup = {setup:?}\nrun = 'sh {{here}}/test.sh'");
         sandbox.write("db.toml", format!("version = 4{}{test}", listing(heading)));
-        let ended = sandbox.glomers("sweep db.toml --strategy points --seeds 0..1 --concurrency 1");
+        let ended = sandbox.glomers("sweep db.toml --strategy points --seeds 0..2 --concurrency 1");
         ended
             .expect_code(2)
-            .expect_said(&["paid takes effect twice", "2 valid, 0 invalid, 1 unknown"]);
+            .expect_said(&["paid takes effect twice", "1 valid, 0 invalid, 1 unknown"]);
     }
 }
 

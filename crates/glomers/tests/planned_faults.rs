@@ -74,7 +74,7 @@ fn shop_with_resets(traits: &str) -> Option<Sandbox> {
 #[test]
 fn a_lost_request_outlasts_the_retries_of_a_driver() {
     let Some(sandbox) = shop_with_resets("hides-errors") else { return };
-    sandbox.glomers("sweep shop.toml --strategy points --seed 5").expect_code(1).expect_said(&[
+    sandbox.glomers("sweep shop.toml --strategy points --seed 3").expect_code(1).expect_said(&[
         "an order is lost",
         "4 attempts lost",
         "api-1 → store, again, lost: put",
@@ -119,6 +119,10 @@ fn a_service_must_recover_from_an_outage_that_its_test_does_not_survive() {
     let Some(sandbox) = shop("never-recovers", "") else { return };
     sweep(&sandbox, "--strategy outages")
         .expect_code(1)
+        .expect_said(&["try later", "store down under load for 70 s"]);
+    sandbox
+        .glomers("sweep shop.toml --strategy outages --seed 14")
+        .expect_code(1)
         .expect_said(&["try later", "store down for 600 s"]);
 }
 
@@ -128,8 +132,8 @@ fn a_crashing_host_backs_off_during_an_outage() {
     let worker = "[host.worker]\nneeds = ['store']\nrestart = true\nfaults = false\n\
         run = 'bash -ec \"echo starting; while sleep 0.5; do : >/dev/tcp/store/7000; done\"'";
     let Some(sandbox) = shop("", worker) else { return };
-    // The outage under load follows the batch of kills of each role, and that of the pauses.
-    sandbox.glomers("sweep --cluster shop.toml --strategy outages --seed 3");
+    // The outage under load follows the three short outages of each role.
+    sandbox.glomers("sweep --cluster shop.toml --strategy outages --seed 6");
     let has_outage = sandbox.read("faults.txt").contains("70s kill store");
     let starts = sandbox.read("node-logs/worker.log").matches("starting").count();
     assert!(has_outage && (5..20).contains(&starts), "{has_outage}, {starts} starts");
@@ -214,7 +218,7 @@ fn shards_and_json_have_the_same_coverage() {
     let results: Value = ended.expect_code(0).stdout.parse().expect("it is JSON");
     let runs = &results["coverage"]["planned-runs"];
     let [tried, left, known] = ["tried", "left", "known"].map(|key| runs[key].as_u64().unwrap());
-    assert!(tried > 8 && left > 0 && tried + left == known, "{results}");
+    assert!(tried == 8 && left > 0 && tried + left == known, "{results}");
     let cells = |store: &str| {
         let page = std::fs::read_to_string(sandbox.path().join(store).join("sweep.html"));
         let page = page.expect("it is written");

@@ -80,7 +80,7 @@ fn an_accepted_error_hides_no_other_answer() {
     let file =
         fs::read_to_string(sandbox.path().join("bank.accepted.toml")).expect("it is written");
     assert_eq!(file.matches("assertions = [\"got 7, not 101\"]").count(), 1, "{file}");
-    sweep(&sandbox, 2, "").expect_code(0).expect_said(&["3 accepted"]);
+    sweep(&sandbox, 2, "").expect_code(0).expect_said(&["2 accepted"]);
     sandbox.glomers("replay").expect_code(0);
 
     build(&sandbox, "guesses");

@@ -48,12 +48,12 @@ fn sweep_as_in_guide(sandbox: &Sandbox, heading: &str) -> String {
     let guide = std::fs::read_to_string(GUIDE).expect("the page is there");
     let (_, section) = guide.split_once(&format!("### {heading}\n")).expect("it has the heading");
     let table = section.split("```").nth(1).and_then(|listing| listing.strip_prefix("toml"));
-    // After the four batches, each case with a request runs alone.
-    let ended = sweep(sandbox, table.expect("it has a listing"), "--seeds 4..7");
-    ended.expect_code(0).expect_said(&["3 interrupted", "--seeds 0..4 has them all"]);
+    // The plan begins with a lost reply in each case that has a request.
+    let ended = sweep(sandbox, table.expect("it has a listing"), "--seeds 0..3");
+    ended.expect_code(0).expect_said(&["3 interrupted", "--seeds 0..12 has them all"]);
     assert!(!ended.stdout.contains(SELECTION_PROBLEM), "{}", ended.stdout);
     let run =
-        ended.stdout.lines().find_map(|line| line.strip_prefix("Stored seed 4 (interrupted): "));
+        ended.stdout.lines().find_map(|line| line.strip_prefix("Stored seed 0 (interrupted): "));
     let log = sandbox.path().join(run.expect("it is stored")).join("node-logs/test.log");
     std::fs::read_to_string(log).expect("it is written")
 }
