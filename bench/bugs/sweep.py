@@ -96,7 +96,7 @@ class Sweep:
             progress.unknown += counts["unknown"]
             if counts["invalid"] and (runs := invalid_runs(report, self.folder)):
                 seed, run = min(runs)
-                # A batch of faults can lead to a later seed than the next one.
+                # In a build with batches of faults, one can lead to a later seed than the next.
                 progress.skipped += seed - self.next_seed
                 text, strategy = verdict(self.folder / run), failed_strategy(report)
                 finding = Finding(seed, progress.cpu, text, run, strategy, skipped=progress.skipped)
