@@ -112,6 +112,8 @@ pub struct Surroundings {
     pub aliases: Vec<(String, Ipv4Addr)>,
     /// It is added to the seed of each program.
     pub seed_offset: u64,
+    /// Whether the test's program is exempt from that.
+    pub keeps_seed_of_test: bool,
     /// Where their system calls are logged, if anywhere.
     pub call_log: Option<CallLog>,
     /// The project, if its files have virtual times.
@@ -153,14 +155,7 @@ pub(crate) fn start_in_lockstep(
     } = *launch;
     let Prepared { program: path, log, assertions } = prepare(node, spec, limits)?;
     let Surroundings {
-        is_refined,
-        features,
-        neighbors,
-        secrets,
-        aliases,
-        checkout,
-        seed_offset,
-        call_log,
+        is_refined, features, neighbors, secrets, aliases, checkout, call_log, ..
     } = launch.surroundings.clone();
     let is_private = launch.machine.is_private();
     // Without the shim's processes, a program gets other ids and random numbers, so the shared
@@ -189,7 +184,7 @@ pub(crate) fn start_in_lockstep(
     .arguments(&spec.arguments)
     .clear_environment()
     .share_cpu()
-    .seed(seed.wrapping_add(seed_offset))
+    .seed(seed)
     .unix_time_ns(unix_time_ns)
     .budget(limits.cpu_time)
     .output_limit(limits.line_bytes + OUTPUT_BEYOND_LINE_BYTES)

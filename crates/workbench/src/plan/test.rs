@@ -79,6 +79,8 @@ pub(crate) struct Intervention {
     pub(crate) readings: BTreeSet<Duration>,
     /// This number changes the seeds of the programs, but not those of the network and the faults.
     pub(crate) reseeding: u32,
+    /// Whether that number leaves the test's own seed alone.
+    pub(crate) keeps_seed_of_test: bool,
 }
 
 /// How the test is kept from going on.

@@ -110,6 +110,11 @@ impl World {
         self.check_start(&id, ClockKind::Virtual)?;
         let starts = self.network.count_named(&id);
         let seed = self.random(&format!("lockstep {id}, start {starts}")).next_u64();
+        let surroundings = self.programs.surroundings.clone();
+        let seed = match purpose {
+            Purpose::Test if surroundings.keeps_seed_of_test => seed,
+            _ => seed.wrapping_add(surroundings.seed_offset),
+        };
         let (starts_at, clock_offset_ns) = match self.options.startup {
             Startup::Simultaneous => (self.clock.now(), None),
             Startup::Staggered => (
@@ -122,7 +127,7 @@ impl World {
             node_seed: self.seed_of_process(&id),
             kill_loss,
             machine: self.programs.machine,
-            surroundings: self.programs.surroundings.clone(),
+            surroundings,
             stalling: self.programs.stalling,
             starts_at,
             clock_offset_ns,

@@ -33,6 +33,7 @@ impl Runner<'_> {
         surroundings.checkout = self.plan.cluster.as_ref().and_then(|it| self.plan.checkout(it));
         surroundings.neighbors = Some(Neighbors::default());
         surroundings.seed_offset = self.plan.test_rules.intervention.reseeding.into();
+        surroundings.keeps_seed_of_test = self.plan.test_rules.intervention.keeps_seed_of_test;
         self.world.set_stalling(stalling(&self.plan));
         if let Some(date) = self.plan.date {
             self.world.set_date(date.unix_time());

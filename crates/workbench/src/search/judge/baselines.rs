@@ -162,6 +162,13 @@ pub(super) fn varied(plan: &Plan) -> Plan {
     reseeded(plan, 1)
 }
 
+/// The run that shows which of those values come from the servers, and not from the test.
+pub(super) fn with_varied_servers(plan: &Plan) -> Plan {
+    let mut plan = varied(plan);
+    plan.test_rules.intervention.keeps_seed_of_test = true;
+    plan
+}
+
 /// The plan that reads the data of all stores at these times, and then ends.
 pub(crate) fn with_readings(mut plan: Plan, times: &[Duration]) -> Plan {
     let cpu_limit = plan.cpu_limit.unwrap_or(Limits::default().cpu_time);

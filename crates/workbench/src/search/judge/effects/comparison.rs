@@ -175,8 +175,16 @@ impl TableComparison<'_> {
         if self.clock.is_only_timing(value, usual) {
             return Some(Variation::Time);
         }
+        let before = self.change.earlier.get(expected).map(|record| record.get(field));
+        let has_earlier_number = before.and_then(values::number).is_some();
         if self.noise.is_updated_when_idle(expected, field) {
-            return Some(Variation::Idle);
+            // Both readings without the fault have had the same idle time, so their difference is
+            // the operation's own step.
+            let is_repeated = self.moment == Moment::After
+                && has_earlier_number
+                && self.clock.time(usual).is_none()
+                && self.deviation(actual, expected, field) == Deviation::Repeated;
+            return (!is_repeated).then_some(Variation::Idle);
         }
         if !self.noise.is_generated(expected, field)
             || values::is_blank(value) != values::is_blank(usual)
@@ -193,7 +201,7 @@ impl TableComparison<'_> {
                 Deviation::Other => true,
                 Deviation::Missing => false,
                 // The second number of a sequence is twice its first.
-                Deviation::Repeated => usual == "1" && !self.change.earlier.contains_key(expected),
+                Deviation::Repeated => usual == "1" && !has_earlier_number,
             },
         };
         is_explained.then_some(Variation::Generated)

@@ -62,6 +62,14 @@ impl Encounter<'_> {
         !self.attempts().iter().all(|attempt| self.has_usual_status(attempt))
     }
 
+    /// Whether each attempt has had exactly the bytes of a request without the fault.
+    pub(super) fn has_usual_requests(&self) -> bool {
+        let usual = &self.usual.all[..self.operation.usual.end];
+        let is_usual =
+            |step: &Step<'_>| usual.iter().any(|it| it.exchange.digest == step.exchange.digest);
+        self.attempts().iter().all(is_usual)
+    }
+
     /// Why the test can't be held after the operation and nothing else, if it can't.
     pub(super) fn obstacle(&self, layout: Layout, stores: &[NodeId]) -> Option<Gap> {
         let has_reply = self.attempts().last().is_some_and(|it| it.exchange.status().is_some());

@@ -1,6 +1,6 @@
 //! What differs between runs without faults, and so says nothing about a fault.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::data::{Data, Sides};
 use super::records::{self, Record};
@@ -11,10 +11,14 @@ use super::values::{self, Clock};
 pub(super) struct Noise {
     /// The words of keys that depend on the seed.
     pub(super) random_words: BTreeSet<String>,
-    /// For each table, the fields that are generated.
-    generated: BTreeMap<String, BTreeSet<String>>,
+    generated: BTreeSet<Field>,
+    /// The fields that vary only with the test's input.
+    inputs: BTreeSet<Field>,
     idle_writes: Vec<IdleWrite>,
 }
+
+/// The names of a table and of a field.
+type Field = (String, String);
 
 /// A write that the service makes without any request.
 #[derive(Debug, PartialEq)]
@@ -39,41 +43,38 @@ impl Noise {
         }
         self.random_words.extend(random_words.into_iter().map(str::to_owned));
 
-        let shift = own.clock.now.abs_diff(other.clock.now);
-        let clock = Clock { elapsed: own.clock.elapsed + shift, ..own.clock };
-        for Sides { new, old } in own.since(other, &self.random_words).into_values() {
-            self.learn_fields(&new, &old, clock);
-        }
+        self.generated = self.fields_of_seed(own, other);
     }
 
-    /// Compares what an operation inserts in two executions of the test. The second gets other
-    /// numbers from each sequence. Updates show nothing, since a counter also continues.
+    /// Compares the data again, with another seed and clock only for the servers. What is equal
+    /// now follows from the test's input, such as a total of random prices.
+    pub(super) fn learn_from_servers(&mut self, own: &Data, other: &Data) {
+        let generated = self.fields_of_seed(own, other);
+        self.inputs = &self.generated - &generated;
+        self.generated = generated;
+    }
+
+    fn fields_of_seed(&self, own: &Data, other: &Data) -> BTreeSet<Field> {
+        let shift = own.clock.now.abs_diff(other.clock.now);
+        let clock = Clock { elapsed: own.clock.elapsed + shift, ..own.clock };
+        let tables = own.since(other, &self.random_words).into_values();
+        tables.flat_map(|Sides { new, old }| varying_fields(&new, &old, clock)).collect()
+    }
+
+    /// Compares what an operation writes in two executions of the test. The second gets other
+    /// numbers from each sequence. A counter also continues, but then differs before the operation.
     pub(super) fn learn_from_repetition(&mut self, first: [&Data; 2], second: [&Data; 2]) {
         let [own, other] =
             [first, second].map(|[before, after]| after.since(before, &self.random_words));
+        let elapsed = first[1].clock.elapsed.max(second[1].clock.elapsed);
+        let clock = Clock { elapsed, ..first[1].clock };
         for (table, own) in own {
             if let Some(other) = other.get(&table)
-                && own.old.is_empty()
-                && other.old.is_empty()
+                && own.old.is_empty() == other.old.is_empty()
             {
-                let clock = first[1].clock;
-                let elapsed = clock.elapsed.max(second[1].clock.elapsed);
-                self.learn_fields(&own.new, &other.new, Clock { elapsed, ..clock });
-            }
-        }
-    }
-
-    /// A field is generated if it has other values in the second list of records than in the first.
-    fn learn_fields(&mut self, one: &[Record], other: &[Record], clock: Clock) {
-        let (Some(Record { table, .. }), [_, ..]) = (one.first(), other) else { return };
-        let names = BTreeSet::from_iter(one.iter().chain(other).flat_map(|it| it.fields.keys()));
-        for name in names {
-            let [own, others] =
-                [one, other].map(|all| BTreeSet::from_iter(all.iter().map(|it| it.get(name))));
-            let is_unmatched =
-                |value: &&str| !others.iter().any(|it| clock.is_only_timing(value, it));
-            if own.difference(&others).any(is_unmatched) {
-                self.generated.entry(table.clone()).or_default().insert(name.clone());
+                let before = varying_fields(&own.old, &other.old, clock);
+                let after = varying_fields(&own.new, &other.new, clock);
+                self.generated.extend(&(&after - &before) - &self.inputs);
             }
         }
     }
@@ -87,10 +88,9 @@ impl Noise {
                 (new, Some(fields))
             });
             for (mut like, fields) in updates.chain(sides.new.into_iter().map(|it| (it, None))) {
-                let generated = self.generated.get(&like.table);
                 like.fields.retain(|name, value| {
-                    let is_changing =
-                        generated.into_iter().chain(&fields).any(|it| it.contains(name));
+                    let is_changing = self.generated.contains(&(like.table.clone(), name.clone()))
+                        || fields.iter().any(|it| it.contains(name));
                     let is_name = values::number(value).or(later.clock.time(value)).is_none();
                     is_name && !is_changing
                 });
@@ -102,8 +102,12 @@ impl Noise {
         }
     }
 
+    pub(super) fn has_generated_fields(&self) -> bool {
+        !self.generated.is_empty()
+    }
+
     pub(super) fn is_generated(&self, record: &Record, field: &str) -> bool {
-        self.generated.get(&record.table).is_some_and(|fields| fields.contains(field))
+        self.generated.contains(&(record.table.clone(), field.to_owned()))
     }
 
     /// Whether an idle service updates this field of such a record.
@@ -122,4 +126,19 @@ impl Noise {
                 && like.fields.iter().all(|(name, value)| record.get(name) == value)
         })
     }
+}
+
+/// The fields that have other values in the second list of a table's records than in the first.
+fn varying_fields(one: &[Record], other: &[Record], clock: Clock) -> BTreeSet<Field> {
+    let (Some(Record { table, .. }), [_, ..]) = (one.first(), other) else {
+        return BTreeSet::new();
+    };
+    let mut names = BTreeSet::from_iter(one.iter().chain(other).flat_map(|it| it.fields.keys()));
+    names.retain(|name| {
+        let [own, others] =
+            [one, other].map(|all| BTreeSet::from_iter(all.iter().map(|it| it.get(name))));
+        let is_unmatched = |value: &&str| !others.iter().any(|it| clock.is_only_timing(value, it));
+        own.difference(&others).any(is_unmatched)
+    });
+    names.into_iter().map(|name| (table.clone(), name.clone())).collect()
 }

@@ -94,6 +94,54 @@ fn a_sequence_is_noise_and_a_counter_is_not() {
 }
 
 #[test]
+fn a_sequence_is_also_noise_in_an_update() {
+    let reference = ["bill a null; sum 5", "bill a no-1; sum 6"];
+    let second = ["bill a no-1; bill b null; sum 6", "bill a no-1; bill b no-2; sum 7"];
+    let ([before, after], [earlier, later]) = (reference.map(data), second.map(data));
+    let mut noise = Noise::default();
+    noise.learn_from_repetition([&before, &after], [&earlier, &later]);
+    assert_rows(
+        &noise,
+        &[
+            (reference, "bill a no-2; sum 6", ""),
+            (reference, "bill a null; sum 6", "`bill.3` is not updated"),
+            (reference, "bill a no-2; sum 9", "`sum.2` has changed more than once"),
+        ],
+    );
+}
+
+#[test]
+fn what_follows_from_the_random_input_of_the_test_is_no_noise() {
+    let reference = ["", "order token-a 42"];
+    let second = ["order token-a 42", "order token-a 42; order token-d 77"];
+    let ([before, after], [earlier, later]) = (reference.map(data), second.map(data));
+    let mut noise = seeded("order token-a 42", "order token-b 19");
+    noise.learn_from_servers(&after, &data("order token-b 42"));
+    noise.learn_from_repetition([&before, &after], [&earlier, &later]);
+    assert_rows(
+        &noise,
+        &[
+            (reference, "order token-c 42", ""),
+            (reference, "order token-c 79", "`order.3` has another value"),
+        ],
+    );
+}
+
+#[test]
+fn a_repeated_write_counts_in_a_field_that_also_changes_while_idle() {
+    let mut noise = Noise::default();
+    noise.learn_from_idling(&data("credit 98"), &data("credit 95"));
+    let reference = ["credit -2", "credit 98"];
+    assert_rows(
+        &noise,
+        &[
+            (reference, "credit 97", ""),
+            (reference, "credit 198", "`credit.2` has changed more than once"),
+        ],
+    );
+}
+
+#[test]
 fn the_writes_of_an_idle_service_hide_no_others_in_their_tables() {
     let after = "count beats 9; count orders 1; event tick 1; event order 2";
     let later = "count beats 15; count orders 1; event tick 1; event order 2; event tick 3";

@@ -2,7 +2,8 @@
 
 use super::Examination;
 use crate::plan::Plan;
-use crate::search::judge::baselines::varied;
+use crate::plan::cluster_file::TEST;
+use crate::search::judge::baselines::{varied, with_varied_servers};
 use crate::search::judge::effects::Stop;
 use crate::search::judge::effects::data::Data;
 use crate::search::judge::effects::encounter::Encounter;
@@ -18,13 +19,27 @@ impl Examination<'_, '_> {
         after: &Data,
         wait: Wait,
     ) -> Result<(), Stop> {
-        let plan = varied(self.usual_plan);
         let execution = self.encounter.case.execution.index;
-        let step = self.encounter.operation.usual.start;
-        if let Some([_, other]) = self.read_variant(&plan, execution, step, wait)? {
-            noise.learn_from_seed(after, &other);
+        let Some(other) = self.read_variant(&varied(self.usual_plan), execution, None, wait)?
+        else {
+            return Ok(());
+        };
+        let of_servers = with_varied_servers(self.usual_plan);
+        noise.learn_from_seed(after, &other);
+        if noise.has_generated_fields()
+            && self.has_usual_input()
+            && let Some(other) = self.read_variant(&of_servers, execution, None, wait)?
+        {
+            noise.learn_from_servers(after, &other);
         }
         Ok(())
+    }
+
+    /// Whether the servers have got the same input from the test's host with and without the fault.
+    /// That is unknown if this host also answers requests.
+    fn has_usual_input(&self) -> bool {
+        let mut receivers = self.usual_run.exchanges.iter().map(|it| it.request.dest.as_str());
+        self.encounter.has_usual_requests() && !receivers.any(|receiver| receiver == TEST)
     }
 
     pub(super) fn learn_from_repetition(
@@ -39,33 +54,31 @@ impl Examination<'_, '_> {
         }
         let plan = Plan { operations: Some(vec![execution(0); 2]), ..self.usual_plan.clone() };
         let plan = Plan { time_limit: plan.time_limit + self.encounter.usual.end, ..plan };
-        if let Some([before, after]) = self.read_variant(&plan, 1, step, wait)? {
+        if let Some(before) = self.read_variant(&plan, 1, Some(step), wait)?
+            && let Some(after) = self.read_variant(&plan, 1, None, wait)?
+        {
             noise.learn_from_repetition(first, [&before, &after]);
         }
         Ok(())
     }
 
-    /// The data before a step and after the operation, in one execution of another run without the
-    /// fault. `None` if that run does not get there.
+    /// The data before a step, or else after the operation, in one execution of another run without
+    /// the fault. `None` if that run does not get there.
     fn read_variant(
         &mut self,
         plan: &Plan,
         execution: usize,
-        step: usize,
+        step: Option<usize>,
         wait: Wait,
-    ) -> Result<Option<[Data; 2]>, Stop> {
+    ) -> Result<Option<Data>, Stop> {
         let (run, Encounter { usual, operation, .. }) =
             (&*self.baselines.run(plan.clone(), self.runs)?, self.encounter);
         let Some(steps) = Steps::of(run, execution, self.layout, self.parts) else {
             return Ok(None);
         };
-        let start = steps.before(steps.counterpart(usual, step));
         let end = steps.after(steps.counterpart(usual, operation.usual.end));
         let wait = wait.delayed(end.saturating_sub(self.cut_after().at));
-        let mut read = |at| {
-            let replay = self.replay(Cut { plan, run, layout: self.layout, at }, wait)?;
-            Ok::<_, Stop>(readings::data(&replay))
-        };
-        Ok(read(start)?.zip(read(end)?).map(Into::into))
+        let at = step.map_or(end, |step| steps.before(steps.counterpart(usual, step)));
+        Ok(readings::data(&*self.replay(Cut { plan, run, layout: self.layout, at }, wait)?))
     }
 }
