@@ -50,7 +50,7 @@ fn sweep_as_in_guide(sandbox: &Sandbox, heading: &str) -> String {
     let table = section.split("```").nth(1).and_then(|listing| listing.strip_prefix("toml"));
     // The plan begins with a lost reply in each case that has a request.
     let ended = sweep(sandbox, table.expect("it has a listing"), "--seeds 0..3");
-    ended.expect_code(0).expect_said(&["3 interrupted", "--seeds 0..12 has them all"]);
+    ended.expect_code(0).expect_said(&["3 interrupted", "Tried 3 of"]);
     assert!(!ended.stdout.contains(SELECTION_PROBLEM), "{}", ended.stdout);
     let run =
         ended.stdout.lines().find_map(|line| line.strip_prefix("Stored seed 0 (interrupted): "));
