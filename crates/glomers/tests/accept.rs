@@ -120,7 +120,7 @@ fn an_effect_is_accepted_only_explicitly_and_can_be_kept() {
     sandbox.glomers("keep").expect_code(0);
     sandbox.glomers("accept").expect_said(&["Nothing new", "takes effect twice"]);
     sandbox.glomers("replay regressions").expect_code(1);
-    sandbox.glomers("accept 1").expect_said(&["effect.data = [\"*:requests\"]"]);
+    sandbox.glomers("accept 1").expect_said(&["effect.data = [", "\"*:requests\""]);
     sandbox.glomers("replay regressions").expect_code(0);
 }
 
