@@ -55,8 +55,8 @@ pub(super) struct Trial {
 pub(super) enum Pass {
     /// One fault at each write.
     First,
-    /// The other faults at writes.
-    Writes,
+    /// The other faults at writes, a short outage of each role, and an overlap that has failed.
+    Likely,
     Rest,
 }
 

@@ -12,7 +12,7 @@ use crate::plan::{Plan, PlannedHost};
 use crate::search::points::role;
 use crate::search::sweep::setup::{Reason, Setup, require};
 use crate::search::sweep::turn::{Draft, Turn};
-use crate::search::trial::{self, Action, ERRORS_OF_LEAK, Outage, Trial};
+use crate::search::trial::{self, Action, ERRORS_OF_LEAK, Outage, Pass, Trial};
 
 pub(super) const STRATEGY: Strategy = Strategy {
     name: "outages",
@@ -145,7 +145,8 @@ fn outage(
     if (kind, lasts) == (Outage::Kill, MEDIUM) && has_caller && !plan.test_options().runs_once {
         kind = Outage::Busy(ERRORS_OF_LEAK.div_ceil(survey.cases.len().max(1)));
     }
-    Trial::new(Action::Outage { kind, hosts, lasts }, point, survey.duration)
+    let pass = if (kind, lasts) == (Outage::Kill, SHORT) { Pass::Likely } else { Pass::Rest };
+    Trial { pass, ..Trial::new(Action::Outage { kind, hosts, lasts }, point, survey.duration) }
 }
 
 fn names(hosts: &[PlannedHost]) -> Vec<NodeId> {

@@ -23,7 +23,7 @@ pub(super) const STRATEGY: Strategy = Strategy {
 fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
     let counts = if setup.limits.swarm.clients { [2, 3, 4] } else { [setup.base.concurrency; 3] };
     // One run is enough to show a clash. The probe has seen it, so it need not wait for the reads.
-    let pass = if survey.has_clash { Pass::Writes } else { Pass::Rest };
+    let pass = if survey.has_clash { Pass::Likely } else { Pass::Rest };
     let counts = counts.into_iter().take(if survey.has_clash { 1 } else { counts.len() });
     counts
         .map(|count| Trial { pass, ..Trial::new(Action::Overlap(count), None, survey.duration) })

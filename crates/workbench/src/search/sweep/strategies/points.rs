@@ -106,7 +106,7 @@ fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
             let pass = if is_write && writes.insert(point.to_string()) {
                 Pass::First
             } else if is_write || is_sync || point.causes_sync && !is_second {
-                Pass::Writes
+                Pass::Likely
             } else {
                 Pass::Rest
             };
