@@ -1,5 +1,6 @@
 //! Items for the `glomers` program. Any version may change them.
 
+pub use crate::plan::cluster_file::TEST;
 pub use crate::plan::cases::{CaseRequest, CaseResult, CaseVerdict, Ruling};
 pub use crate::plan::cluster_file::accepted::Accepted;
 pub use crate::plan::cluster_file::case_placeholder::CasePlaceholder;
@@ -44,7 +45,7 @@ pub use crate::verdict::effects::Untested;
 pub use crate::verdict::facts::{Check, End, Facts, Part, Policy};
 pub use crate::verdict::failure::failed_test;
 pub use crate::verdict::results::{Entry, render};
-pub use crate::workloads::test_program::completion::with_rulings;
+pub use crate::workloads::test_program::checker_with_rulings;
 
 /// Whether the text of the plan's cluster file has credentials in a key `env`.
 pub fn has_secrets(plan: &crate::plan::Plan) -> bool {

@@ -1,7 +1,8 @@
 //! Computes the verdict on a finished run.
 //!
-//! [`Analysis`] holds the checkers and sees every operation as it happens. At the end it collects
-//! the `facts`. From those alone, `decision` computes the verdict, with the rules of `model_limits`
+//! [`Analysis`] holds the checkers and sees every operation as it happens. The failures of a test
+//! program first get their `rulings`. At the end it collects the `facts`.
+//! From those alone, `decision` computes the verdict, with the rules of `model_limits`
 //! and `restarts`, and `results` renders it. [`Conclusion`] has the outcome and the metrics, and
 //! `amendment` adds what control runs show afterward.
 //!
@@ -32,6 +33,7 @@ mod properties;
 pub(crate) mod recovery;
 mod restarts;
 pub(crate) mod results;
+pub(crate) mod rulings;
 mod run_facts;
 mod sanitizers;
 mod sentence;

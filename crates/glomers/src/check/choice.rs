@@ -3,7 +3,7 @@
 use glomers_check::internal::{Recognition, zeroed_register};
 use glomers_check::registry::{self, CheckOptions, Entry, Keys};
 use glomers_check::{Availability, Checker, Exceptions, Stats, Value};
-use glomers_workbench::internal::Part;
+use glomers_workbench::internal::{Part, TEST, checker_with_rulings};
 use glomers_workbench::workloads::Definition;
 
 use super::source::Metadata;
@@ -216,7 +216,11 @@ fn workload_choice(
         .then_some(Keys::Beside);
     let keys = key_field.unwrap_or(workload.keys);
     let options = options(keys, workload.is_maelstroms(), question, metadata, watch);
-    let checker = Box::new(glomers_check::internal::build_for_run(entry, &options));
+    let rulings = &metadata.facts.rulings;
+    let checker: Box<dyn Checker> = match workload.name == TEST {
+        true => checker_with_rulings(rulings),
+        false => Box::new(glomers_check::internal::build_for_run(entry, &options)),
+    };
     let checked_as = format!("{} ({})", workload.name, name_with(entry, keys, question, metadata));
     let mut general: Vec<(Part, Box<dyn Checker>)> = vec![
         (Part::Exceptions, Box::<Exceptions>::default()),

@@ -7,7 +7,7 @@ use glomers_check::internal::{Hints, Types, ZeroValue, require_coverage};
 use glomers_check::registry::{Entry, Keys};
 use glomers_check::{Checker, Finding, Guarded, Mode, Operation, Validity, Value, Verdict};
 use glomers_workbench::internal::{
-    Check, End, Entry as ResultsEntry, Facts, Outcome, Part, Policy, decide, render, with_rulings,
+    Check, End, Entry as ResultsEntry, Facts, Outcome, Part, Policy, decide, render,
 };
 use glomers_workbench::verdict::OperationCounts;
 use glomers_workbench::workloads::assignment::Assignment;
@@ -88,7 +88,7 @@ impl Examination {
         for (_, checker) in &mut self.general {
             checker.observe(operation);
         }
-        self.workload.observe(&with_rulings(operation, &self.facts.rulings));
+        self.workload.observe(operation);
         if let Some(assignment) = &mut self.assignment {
             assignment.observe(operation);
         }

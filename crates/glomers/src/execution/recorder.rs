@@ -134,7 +134,7 @@ impl<'a> Recorder<'a> {
 impl Observer for Recorder<'_> {
     fn event(&mut self, event: &Event<'_>) {
         self.analysis.observe_event(event);
-        if matches!(event, Event::Ended(_)) {
+        if matches!(event, Event::CasesFailed { .. } | Event::Ended(_)) {
             return;
         }
         self.activity.observe_event(event);

@@ -5,6 +5,7 @@ mod hidden;
 mod journal;
 mod modules;
 mod revisions;
+mod rulings;
 mod style;
 mod wording;
 

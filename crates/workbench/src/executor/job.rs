@@ -122,7 +122,7 @@ impl Observer for Recorder<'_> {
     fn event(&mut self, event: &Event<'_>) {
         self.analysis.observe_event(event);
         if let Some(handler) = &mut self.on_event
-            && !matches!(event, Event::Ended(_))
+            && !matches!(event, Event::CasesFailed(_) | Event::Ended(_))
         {
             handler(event);
         }

@@ -33,7 +33,7 @@ use super::date::Date;
 use super::document::{Mistake, advice};
 
 /// The name of the workload that executes a file's `[test]`, and of the test's host.
-pub(crate) const TEST: &str = "test";
+pub const TEST: &str = "test";
 
 /// A cluster file as text. [`servers::check`](crate::run::servers::check) validates it.
 #[derive(Debug, Clone, Serialize, Deserialize)]

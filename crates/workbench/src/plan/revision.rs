@@ -118,6 +118,8 @@ impl Behavior {
     /// A known protocol decides where its requests and replies end, and which replies are errors.
     /// Before, each write of a client was a request, and the server's next write was its reply.
     pub(crate) const FRAMED_REQUESTS: Self = Self::since(8);
+    /// A history lists the failures of a test without their reasons, which are facts of the run.
+    pub(crate) const RULINGS_AS_FACTS: Self = Self::since(8);
 
     const fn since(revision: u32) -> Self {
         assert!(revision <= LATEST, "new plans must have every behavior");

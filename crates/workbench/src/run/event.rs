@@ -9,6 +9,7 @@ use glomers_protocol::NodeId;
 use glomers_world::{ExitReport, World};
 
 use super::account::Account;
+use super::test_host::CaseFailure;
 use crate::text::{count, excerpt};
 
 /// Observes a run: the only interface between running and reporting.
@@ -88,6 +89,10 @@ pub enum Event<'a> {
         /// A likely cause.
         hint: Option<&'static str>,
     },
+    /// Cases have failed in the execution of a test whose completion comes next. Pass it to the
+    /// [`Analysis`](crate::verdict::Analysis), which rules on them. Logs omit it.
+    #[non_exhaustive]
+    CasesFailed(&'a [CaseFailure]),
     /// The last event, with facts for the verdict. Logs omit it.
     #[doc(hidden)]
     Ended(&'a Account),
@@ -146,6 +151,7 @@ impl fmt::Display for Event<'_> {
             }
             Self::Finishing => formatter.write_str("Starting the final operations"),
             Self::FailedFast => formatter.write_str("A violation was found; stopping the run"),
+            Self::CasesFailed(_) => formatter.write_str("The test has failed"),
             Self::Ended(_) => formatter.write_str("The run has ended"),
             Self::TearingDown => formatter.write_str("Stopping the nodes"),
         }

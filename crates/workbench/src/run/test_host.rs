@@ -3,7 +3,7 @@
 //! - `record`: the result;
 //! - `contact`: what happens to the test's requests; `traffic`: to those of one case;
 //! - `cases`: the runner's report, joined with that traffic; `spans`: the order of its cases;
-//! - `screening`: the failures that need no experiment;
+//! - `released`: the reasons in the histories of earlier versions;
 //! - `restraint` and `hold`: what experiments do to the test; `digest`: whether they repeat a run.
 
 mod cases;
@@ -11,10 +11,10 @@ mod contact;
 mod digest;
 mod hold;
 mod record;
+mod released;
 mod restraint;
 #[cfg(test)]
 pub(crate) mod samples;
-mod screening;
 mod spans;
 mod traffic;
 
@@ -35,6 +35,7 @@ pub(crate) use self::record::{CaseFailure, CaseRun, TestRecord, likely_case};
 use self::restraint::Restraint;
 use self::traffic::ExecutionTraffic;
 pub(crate) use self::traffic::TEARDOWN;
+use crate::plan::cases::Reason;
 use crate::plan::cluster_file::definition::TestOptions;
 use crate::plan::suite::{SuiteEnd, SuiteReport};
 use crate::plan::test::TestPlan;
@@ -53,6 +54,8 @@ pub(super) struct TestHost {
     rules: TestPlan,
     /// `None` if the plan judges each execution as a whole.
     options: Option<TestOptions>,
+    /// Whether its history has the reasons of failures, as in earlier versions.
+    records_reasons: bool,
     origin: Time,
     /// The executions in progress.
     open: BTreeMap<Process, Execution>,
@@ -82,6 +85,7 @@ impl TestHost {
             reports: Rc::default(),
             rules: plan.test_rules.clone(),
             options: plan.has_cases().then(|| plan.test_options()),
+            records_reasons: !plan.has(Behavior::RULINGS_AS_FACTS),
             origin: world.now(),
             open: BTreeMap::new(),
             started: 0,
@@ -134,9 +138,16 @@ impl TestHost {
     }
 
     /// Processes an entry of the history. To a failed execution, it adds what happened to its
-    /// requests and its cases. `is_calm` says that no fault is active.
-    pub(super) fn observe(&mut self, world: &mut World, entry: &mut Operation, is_calm: bool) {
+    /// requests and its cases. `is_calm` says that no fault is active. Returns the failures that
+    /// need a ruling.
+    pub(super) fn observe(
+        &mut self,
+        world: &mut World,
+        entry: &mut Operation,
+        is_calm: bool,
+    ) -> Vec<CaseFailure> {
         let now = world.now();
+        let mut failures = Vec::new();
         if !entry.is_client() {
             self.contact.borrow_mut().observe_fault(now);
             self.faulted_at.get_or_insert(now);
@@ -154,7 +165,7 @@ impl TestHost {
                     .extra
                     .extend(refusal.map(|(_, port)| (CLOSED_PORT.into(), u64::from(port).into())));
             }
-            self.add_cases(entry, execution, now);
+            failures = self.add_cases(entry, execution, now);
             self.ended_at = now;
             if self.open.is_empty() {
                 self.contact.borrow_mut().clear();
@@ -165,6 +176,8 @@ impl TestHost {
             self.disturbed_at.get_or_insert(now);
         }
         self.record.history.push(entry.clone());
+        failures.retain(|failure| failure.result.reason == Reason::Unjudged);
+        failures
     }
 
     pub(super) fn finish(self) -> TestRecord {
@@ -173,10 +186,15 @@ impl TestHost {
         TestRecord { writes: writes.collect(), losses, digest: self.digest.take(), ..self.record }
     }
 
-    fn add_cases(&mut self, completion: &mut Operation, execution: Execution, now: Time) {
+    fn add_cases(
+        &mut self,
+        completion: &mut Operation,
+        execution: Execution,
+        now: Time,
+    ) -> Vec<CaseFailure> {
         let reply = self.reports.borrow_mut().pop_front();
         let (ref report, reported_at) = reply.unwrap_or((SuiteReport::default(), now));
-        let Some(options) = &self.options else { return };
+        let Some(options) = &self.options else { return Vec::new() };
         let holds = &self.holds;
         let traffic = ExecutionTraffic {
             contact: &self.contact.borrow(),
@@ -188,19 +206,33 @@ impl TestHost {
             is_concurrent: !self.open.is_empty() || self.origin + execution.start < self.ended_at,
             calm_since: self.healed_at.map(|at| at.max(holds.released_at())),
         };
-        let ended =
-            EndedExecution { execution, completion, report, reported_at, traffic, holds, now };
-        let mut cases = ended.cases();
         let follows_failure = self.record.cases.iter().any(CaseRun::has_failed);
-        let mut results = Vec::new();
+        let ended = EndedExecution {
+            execution,
+            completion,
+            report,
+            reported_at,
+            traffic,
+            holds,
+            now,
+            follows_failure,
+        };
+        let mut cases = ended.cases();
+
+        let mut failures = Vec::new();
         for failure in cases.iter_mut().flat_map(|case| &mut case.failures) {
             failure.result.set_text(&failure.text, &options.directory);
-            failure.result.reason = failure.screen(&self.rules, options, follows_failure);
-            results.push(failure.result.clone());
+            if self.records_reasons {
+                failure.result.reason = failure.screen(&self.rules, options);
+            }
+            failures.push(failure.clone());
         }
-        completion.extra.extend((!results.is_empty()).then(|| failures_entry(&results)));
+        if !failures.is_empty() {
+            completion.extra.push(failures_entry(failures.iter().map(|it| &it.result)));
+        }
         self.record.cases.extend(cases);
         self.record.is_unplanned |= report.end == SuiteEnd::Unplanned;
+        failures
     }
 }
 

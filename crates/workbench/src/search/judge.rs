@@ -219,7 +219,7 @@ impl<T> Run<T> {
         // The constant keeps the experiments out of the playground's download.
         HAS_SUPERVISOR
             && self.plan.test_rules.is_lenient
-            && facts.rulings.is_empty()
+            && !facts.account.test.is_examined
             && (facts.account.test.failures().any(CaseFailure::is_open)
                 || rulings::has_visible_effect(&self.plan, &facts.account))
     }

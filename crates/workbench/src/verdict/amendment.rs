@@ -1,7 +1,7 @@
 //! Adds what control runs have shown to the facts of a finished run, and decides it again.
 
 use glomers_check::internal::CompactSort;
-use glomers_check::{Checker, Finding, Validity, Value};
+use glomers_check::{Finding, Validity, Value};
 
 use super::conclusion::Conclusion;
 use super::decision::{Outcome, decide};
@@ -12,18 +12,19 @@ use super::sentence;
 use super::warnings::{self, Warning, WarningKind};
 use crate::plan::Plan;
 use crate::plan::cases::Ruling;
-use crate::workloads::test_program::Executions;
-use crate::workloads::test_program::completion::with_rulings;
+use crate::workloads::test_program::checker_with_rulings;
 
 impl Conclusion {
-    /// Adds rulings on the failures of a test program.
+    /// Adds the rulings that took other runs. Each replaces an earlier one on its failure.
     pub(crate) fn add_rulings(&mut self, plan: &Plan, rulings: Vec<Ruling>) {
-        let (facts, mut checker) = (&mut self.facts, Box::<Executions>::default());
+        let facts = &mut self.facts;
         facts.account.test.apply(&rulings);
+        facts.account.test.is_examined = true;
+        facts.rulings.retain(|old| rulings.iter().all(|new| new.failure != old.failure));
         facts.rulings.extend(rulings);
-        for entry in &facts.account.test.history {
-            checker.observe(&with_rulings(entry, &facts.rulings));
-        }
+
+        let mut checker = checker_with_rulings(&facts.rulings);
+        facts.account.test.history.iter().for_each(|entry| checker.observe(entry));
         let verdict = checker.finish();
         facts.checks.retain(|check| check.part != Part::Workload);
         facts.checks.push(Check::of_history(Part::Workload, &verdict, true));

@@ -19,6 +19,7 @@ use self::prefix::PrefixCheck;
 use self::thread::CheckerThread;
 use super::facts::{Execution, Policy};
 use super::last_errors::{LastError, SpinningNode};
+use super::rulings::rule_without_runs;
 use super::run_facts::OperationCounts;
 use crate::plan::expectation::Expectation;
 use crate::plan::{HostKind, Plan};
@@ -193,6 +194,9 @@ impl Analysis {
             Event::Finishing => self.push(Input::FinalPhase),
             Event::Ready { after } => self.run.ready_at = *after,
             Event::StartFailed { hint } => self.run.start_hint = *hint,
+            Event::CasesFailed(failures) => {
+                self.push(Input::Rulings(rule_without_runs(&self.run.plan, failures)));
+            }
             Event::Ended(account) => self.run.account = (*account).clone(),
             Event::NodeExited { .. } => self.run.has_death = true,
             Event::ProtocolViolation { .. } | Event::AssertionViolated { .. } => {

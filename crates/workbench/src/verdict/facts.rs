@@ -24,7 +24,7 @@ pub struct Facts {
     pub end: End,
     /// What each checker reported. A part may have several checks.
     pub checks: Vec<Check>,
-    /// What experiments have shown about the failures of a test program.
+    /// What the judge has decided about the failures of a test program.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub rulings: Vec<Ruling>,
     pub(crate) account: Account,

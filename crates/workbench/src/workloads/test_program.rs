@@ -13,8 +13,9 @@ use glomers_check::registry::Entry;
 use glomers_node::Time;
 use serde_json::json;
 
+pub use self::checker::checker_with_rulings;
 pub(crate) use self::checker::{
-    ALLOWED_FAILURES, CLOSED_PORT, Executions, grouped_messages, outcome, whole,
+    ALLOWED_FAILURES, CLOSED_PORT, Executions, Rulings, grouped_messages, outcome, whole,
 };
 use self::completion::{RETRIED, is_retried};
 use self::released::{ALLOWED_TO_FAIL, LISTED};

@@ -18,6 +18,8 @@ pub(crate) enum Reason {
     Race,
     MustPass,
     Effect,
+    /// The run has reported the failure, and has no ruling on it yet.
+    Unjudged,
     Open,
     #[serde(rename = "answer-during-fault")]
     Undecided,
@@ -68,6 +70,9 @@ impl Reason {
             Self::AfterRecovery => (Wrong, "This failed after the time for recovery had passed."),
             Self::Race => (Wrong, "No request failed. Only the order of concurrent work changed."),
             Self::MustPass => (Wrong, "Without `allow-failure`, each execution must pass."),
+            Self::Unjudged => {
+                (Review, "The run has stored no ruling on this failure. A replay judges it.")
+            }
             Self::Open => {
                 (Review, "No failed request explains this. A sweep examines such failures.")
             }

@@ -45,7 +45,10 @@ impl Runner<'_> {
         self.next_index += 1;
         if let Some(test) = self.test.as_mut().filter(|_| self.plan.has(Behavior::TEST_EVIDENCE)) {
             let is_calm = self.nemesis.is_idle_for(Duration::ZERO, Time::MAX);
-            test.observe(&mut self.world, operation, is_calm);
+            let failures = test.observe(&mut self.world, operation, is_calm);
+            if !failures.is_empty() {
+                self.observer.event(&Event::CasesFailed(&failures));
+            }
         }
         self.record.clear();
         operation_record::encode(operation, &mut self.record);

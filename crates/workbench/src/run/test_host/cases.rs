@@ -35,10 +35,12 @@ pub(super) struct EndedExecution<'a> {
     pub(super) traffic: ExecutionTraffic<'a>,
     pub(super) holds: &'a Holds,
     pub(super) now: Time,
+    /// Whether an earlier execution has failed.
+    pub(super) follows_failure: bool,
 }
 
 impl EndedExecution<'_> {
-    /// Its cases, whose failures are still open.
+    /// Its cases, whose failures have no rulings yet.
     pub(super) fn cases(&self) -> Vec<CaseRun> {
         let reports = &self.report.cases;
         let boundaries = likely_boundaries_us(reports).map(|all| self.likely_times(&all));
@@ -145,7 +147,7 @@ impl EndedExecution<'_> {
                 result: CaseResult {
                     message: message.summary.clone(),
                     is_final: self.execution.is_final,
-                    ..CaseResult::new(&report.name, Reason::Open)
+                    ..CaseResult::new(&report.name, Reason::Unjudged)
                 },
                 text: message.text.clone(),
                 at: at.since(origin),
@@ -154,6 +156,7 @@ impl EndedExecution<'_> {
                     && (is_last || message.at_us.is_some()),
                 is_disturbed: self.is_disturbed(at),
                 follows_fault: self.traffic.faulted_at.is_some_and(|fault| fault <= at),
+                follows_failure: self.follows_failure,
                 is_retried: is_retried(self.completion)
                     || self.execution.is_final && report.status == CaseStatus::Retried,
                 is_unfinished,

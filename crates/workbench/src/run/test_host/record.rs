@@ -9,6 +9,7 @@ use glomers_check::Operation;
 use super::digest::TrafficDigest;
 use super::traffic::CaseTraffic;
 use crate::plan::cases::{CaseResult, FailureId, Reason, Ruling};
+use crate::workloads::test_program::completion::Requests;
 
 /// The executions of a test program in one run.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -24,6 +25,8 @@ pub(crate) struct TestRecord {
     pub(crate) digest: TrafficDigest,
     /// Whether an execution has printed TAP without a plan.
     pub(crate) is_unplanned: bool,
+    /// Whether the judge has added the rulings that take other runs.
+    pub(crate) is_examined: bool,
 }
 
 /// One attempt of a case, or an execution as a whole.
@@ -59,7 +62,7 @@ pub(crate) struct Execution {
 
 /// One failure of a case.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct CaseFailure {
+pub struct CaseFailure {
     pub(crate) id: FailureId,
     pub(crate) result: CaseResult,
     /// Its whole message. Empty if the runner gave none.
@@ -74,6 +77,8 @@ pub(crate) struct CaseFailure {
     pub(crate) is_disturbed: bool,
     /// Whether a fault may have. Without one, no request has an excuse to fail.
     pub(crate) follows_fault: bool,
+    /// Whether an earlier execution has failed.
+    pub(crate) follows_failure: bool,
     /// Whether its case gets another try after the recovery.
     pub(crate) is_retried: bool,
     /// Whether its case never ended, or only waited until its runner gave up.
@@ -135,5 +140,27 @@ impl CaseFailure {
     /// Whether only experiments can decide it.
     pub(crate) fn is_open(&self) -> bool {
         self.result.reason == Reason::Open
+    }
+
+    pub(crate) fn has_failed_request(&self) -> bool {
+        self.traffic.requests != Requests::Answered
+    }
+
+    /// Whether it has followed a failed request, and no later answer.
+    pub(crate) fn ends_at_failed_request(&self) -> bool {
+        self.follows_fault
+            && self.traffic.requests == Requests::LastFailed
+            && (self.is_located || !self.traffic.has_late_answer)
+            && !(self.traffic.is_refused || self.hangs)
+    }
+
+    /// Whether its message may be the report of a failed request. A case that ignores errors until
+    /// its deadline has the same message whether or not it gets answers.
+    pub(crate) fn may_be_honest(&self) -> bool {
+        let traffic = &self.traffic;
+        self.follows_fault
+            && self.has_failed_request()
+            && !(self.is_located && traffic.has_gone_on || traffic.is_refused || self.hangs)
+            && !self.text.is_empty()
     }
 }

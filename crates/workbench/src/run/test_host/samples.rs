@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
-use super::record::{CaseRun, Execution};
+use super::record::{CaseFailure, CaseRun, Execution};
 use super::traffic::CaseTraffic;
+use crate::plan::cases::{CaseResult, FailureId, Reason};
 use crate::workloads::test_program::completion::Requests;
 
 /// A case of the first execution, all of whose requests were answered.
@@ -30,5 +31,27 @@ pub(crate) fn passed_case(name: &str, period: Range<Duration>) -> CaseRun {
         },
         log_entries: BTreeSet::new(),
         failures: Vec::new(),
+    }
+}
+
+/// The only failure of a case, after a fault.
+pub(crate) fn failure(case: &str, message: &str, requests: Requests) -> CaseFailure {
+    let CaseRun { traffic, .. } = passed_case(case, Duration::ZERO..Duration::ZERO);
+    CaseFailure {
+        id: FailureId { operation: 1, position: 0 },
+        result: CaseResult {
+            message: message.to_owned(),
+            ..CaseResult::new(case, Reason::Unjudged)
+        },
+        text: message.to_owned(),
+        at: Duration::ZERO,
+        traffic: CaseTraffic { requests, ..traffic },
+        is_located: true,
+        is_disturbed: true,
+        follows_fault: true,
+        follows_failure: false,
+        is_retried: false,
+        is_unfinished: false,
+        hangs: false,
     }
 }

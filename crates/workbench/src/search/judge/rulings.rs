@@ -1,6 +1,5 @@
 //! Rules on every open failure of a test program, and on the effect of a planned fault.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,12 +14,12 @@ use crate::plan::Plan;
 use crate::plan::cases::{
     CaseResult, CaseVerdict, Cause, DataCheck, FailureId, Flaw, Gap, Reason, Ruling,
 };
-use crate::plan::cluster_file::accepted::Tracing;
 use crate::run::CheckedPlan;
 use crate::run::account::Account;
 use crate::run::replay::Replay;
 use crate::run::test_host::CaseFailure;
 use crate::verdict::Conclusion;
+use crate::verdict::rulings::with_acceptance;
 
 /// Whether a run has one planned fault, and a store whose data shows its effect. Under random
 /// faults, only the effect behind a failure is examined.
@@ -69,24 +68,6 @@ pub(super) fn add_rulings(
         run.add_rulings(plan, with_acceptance(plan, decided));
     }
     Ok(check)
-}
-
-/// Changes the rulings on accepted failures. As in a sweep's rows, what else a request makes a case
-/// report is a consequence of the first failure.
-fn with_acceptance(plan: &Plan, decided: Vec<(CaseResult, Ruling)>) -> Vec<Ruling> {
-    let (options, mut accepted) = (plan.test_options(), BTreeSet::new());
-    let accept = |(mut result, ruling): (CaseResult, Ruling)| {
-        ruling.apply_to(&mut result);
-        let is_traced = matches!(result.cause, Some(Cause::Request(_)));
-        let origin = (result.case.clone(), result.cause.clone());
-        let is_covered = options.apply_to(&mut result, ruling.reason.verdict(), Tracing::Done);
-        if !(is_covered || accepted.contains(&origin)) {
-            return Ruling { reason: result.reason, cause: result.cause, ..ruling };
-        }
-        accepted.extend(is_traced.then_some(origin));
-        Ruling { reason: Reason::Accepted, flaw: None, ..ruling }
-    };
-    decided.into_iter().map(accept).collect()
 }
 
 /// Each open failure with its ruling. Only those that are new get experiments.

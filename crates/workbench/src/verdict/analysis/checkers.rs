@@ -14,7 +14,9 @@ use super::super::recovery::Recovery;
 use super::super::run_facts::asks_nothing;
 use super::super::successes::Successes;
 use super::super::visibility::Visibility;
+use crate::plan::cases::Ruling;
 use crate::run::CheckedPlan;
+use crate::workloads::test_program::{Executions, Rulings};
 
 /// The checkers of a run, on whichever thread they work.
 pub(super) struct Checkers {
@@ -22,6 +24,8 @@ pub(super) struct Checkers {
     stats: Box<dyn Checker>,
     availability: Box<dyn Checker>,
     workload: Box<dyn Checker>,
+    /// The checker of a test program reads them.
+    rulings: Rulings,
     challenge: Option<ChallengeChecks>,
     observers: Observers,
     mode: Mode,
@@ -31,6 +35,8 @@ pub(super) struct Checkers {
 pub(super) enum Input {
     /// The next entry of the history.
     Operation(Operation),
+    /// The rulings on the failures of the next entry.
+    Rulings(Vec<Ruling>),
     /// A fault begins or ends.
     Fault { at: Time, has_begun: bool },
     /// The final operations begin.
@@ -43,6 +49,7 @@ pub(super) struct Checked {
     pub(super) stats: Verdict,
     pub(super) availability: Verdict,
     pub(super) workload: Verdict,
+    pub(super) rulings: Vec<Ruling>,
     pub(super) challenge: Option<Verdict>,
     /// Whether the workload's checker was certain of a violation before the end.
     pub(super) has_violation: bool,
@@ -67,12 +74,17 @@ pub(super) struct Observers {
 impl Checkers {
     pub(super) fn of(plan: &CheckedPlan, mode: Mode, interrupt: Interrupt) -> Self {
         let guarded = |checker: Box<dyn Checker>| Box::new(Guarded::new(checker));
-        let workload = plan.definition().build_checker_until(&plan.settings, mode, interrupt);
+        let rulings = Rulings::default();
+        let workload: Box<dyn Checker> = match plan.has_test() {
+            true => Box::new(Executions::new(Rulings::clone(&rulings))),
+            false => plan.definition().build_checker_until(&plan.settings, mode, interrupt),
+        };
         Self {
             exceptions: guarded(Box::<Exceptions>::default()),
             stats: guarded(Box::new(Stats::new(mode))),
             availability: guarded(Box::new(Availability::new(plan.availability))),
             workload: guarded(workload),
+            rulings,
             challenge: ChallengeChecks::new(plan, mode),
             observers: Observers {
                 phase: Phase::new(plan),
@@ -124,6 +136,7 @@ impl Checkers {
     pub(super) fn observe_input(&mut self, input: &Input) {
         match input {
             Input::Operation(operation) => self.observe(operation),
+            Input::Rulings(rulings) => self.rulings.borrow_mut().extend_from_slice(rulings),
             Input::Fault { at, has_begun } => {
                 self.observers.phase.observe_fault(*at, *has_begun);
                 self.observers.recovery.observe_fault();
@@ -152,6 +165,7 @@ impl Checkers {
             stats: self.stats.finish(),
             availability: self.availability.finish(),
             workload,
+            rulings: self.rulings.take(),
             challenge,
             observers: self.observers,
         }

@@ -19,7 +19,9 @@ impl Observed {
         checked: Checked,
         reports: &RunFacts<'_>,
     ) -> (Facts, Vec<Entry>, Observers) {
-        let (account, executions) = (mem::take(&mut self.account), mem::take(&mut self.executions));
+        let mut account = mem::take(&mut self.account);
+        account.test.apply(&checked.rulings);
+        let executions = mem::take(&mut self.executions);
         let Self { plan, ending, observations, counts, .. } = &*self;
         let Checked {
             exceptions, stats, mut availability, mut workload, challenge, observers, ..
@@ -69,7 +71,7 @@ impl Observed {
             policy: self.policy,
             end,
             checks,
-            rulings: Vec::new(),
+            rulings: checked.rulings,
             account,
             limits: observations.model_limits.iter().map(Limit::from).collect(),
             exits: reports.exits.iter().map(|exit| exit.node.clone()).collect(),

@@ -3,7 +3,9 @@
 //! A failure counts against the servers only if a fault or a concurrent execution may have caused
 //! it. Otherwise the test or its configuration is more likely to be wrong, and the run is unknown.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_check::internal::CompactSort;
@@ -14,7 +16,7 @@ use glomers_check::{
 
 use super::completion::{LENIENT, Requests, failures};
 use super::released::{self, Circumstances};
-use crate::plan::cases::{CaseResult, CaseVerdict, Cause, Reason};
+use crate::plan::cases::{CaseResult, CaseVerdict, Cause, Reason, Ruling};
 use crate::plan::cluster_file::definition::CHECK;
 use crate::similarity::pattern;
 use crate::text::{count, joined};
@@ -41,8 +43,12 @@ const CONNECTION_ERRORS: [&str; 10] = [
     "unavailable",
 ];
 
+/// The rulings of a run. Those on an execution must be there before its completion is observed.
+pub(crate) type Rulings = Rc<RefCell<Vec<Ruling>>>;
+
 #[derive(Default)]
 pub(crate) struct Executions {
+    rulings: Rulings,
     /// The index of each open invocation.
     open: Pairing<u64>,
     open_count: usize,
@@ -145,9 +151,13 @@ impl Checker for Executions {
 }
 
 impl Executions {
+    pub(crate) fn new(rulings: Rulings) -> Self {
+        Self { rulings, ..Self::default() }
+    }
+
     fn complete(&mut self, invocation: u64, completion: &Operation) {
         let is_in_sweep = completion.get(LENIENT).is_some();
-        let cases = failures(completion);
+        let cases = failures(completion, &self.rulings.borrow());
         self.is_checked |= is_in_sweep && (completion.is_ok() || cases.is_some());
         if completion.f != CHECK {
             self.ok_count += u64::from(completion.is_ok());
@@ -281,6 +291,11 @@ impl Failed {
         let program = if *kind == FindingKind::CheckFailed { "check" } else { "test" };
         Finding::of(*kind, format!("{opening} {program} {outcome}"), operations.clone())
     }
+}
+
+/// The checker for the history of a finished run with these rulings.
+pub fn checker_with_rulings(rulings: &[Ruling]) -> Box<dyn Checker> {
+    Box::new(Executions::new(Rc::new(RefCell::new(rulings.to_vec()))))
 }
 
 /// What the judge has found out about a failure.

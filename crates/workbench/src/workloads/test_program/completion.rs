@@ -1,9 +1,7 @@
 //! What the runner adds to the completion of a failed execution.
 
-use std::borrow::Cow;
-
 use glomers_check::{Name, Operation, OperationKind, Value};
-use serde::de::DeserializeOwned;
+use serde::Deserialize;
 use serde::de::value::{Error, StrDeserializer};
 
 use crate::plan::cases::{CaseResult, Reason, Ruling};
@@ -12,6 +10,7 @@ use crate::plan::test::{Ending, TestPlan};
 /// Marks a final execution that is retried if a request has failed.
 pub(super) const RETRIED: &str = "retried?";
 const FAILURES: &str = "failures";
+const REASON: &str = "ground";
 /// The keys for the parts of a [`TestPlan`] that a checker needs.
 pub(super) const LENIENT: &str = "lenient?";
 pub(super) const FRAGILE: &str = "fragile?";
@@ -66,56 +65,43 @@ pub(crate) fn is_retried(completion: &Operation) -> bool {
         && Requests::of(completion).is_some_and(|it| it != Requests::Answered)
 }
 
-/// The entry that lists the failures of an execution.
-pub(crate) fn failures_entry(failures: &[CaseResult]) -> (Name, Value) {
-    let row = |CaseResult { case, message, reason, flaw, cause, .. }: &CaseResult| {
-        let cause = cause.as_ref().map(|cause| serde_json::json!(cause).to_string());
-        let (reason, flaw) = (serde_json::json!(reason), serde_json::json!(flaw));
-        let texts = [
-            ("case", &**case),
-            ("message", message),
-            ("ground", reason.as_str().unwrap_or_default()),
-        ];
-        let of_ruling = [("flaw", flaw.as_str()), ("cause", cause.as_deref())];
-        let of_ruling = of_ruling.into_iter().filter_map(|(key, text)| Some((key, text?)));
-        Value::record(texts.into_iter().chain(of_ruling))
+/// The entry that lists the failures of an execution. Only revisions 6 and 7 have their reasons.
+pub(crate) fn failures_entry<'a>(failures: impl Iterator<Item = &'a CaseResult>) -> (Name, Value) {
+    let row = |CaseResult { case, message, reason, .. }: &CaseResult| {
+        let mut texts = vec![("case", case.as_str()), ("message", message)];
+        let name = serde_json::json!(reason);
+        if *reason != Reason::Unjudged {
+            texts.push((REASON, name.as_str().unwrap_or_default()));
+        }
+        Value::record(texts)
     };
-    (FAILURES.into(), Value::Vector(failures.iter().map(row).collect()))
+    (FAILURES.into(), Value::Vector(failures.map(row).collect()))
 }
 
-/// The failures of an execution. `None` if it has none, and before revision 6.
-pub(super) fn failures(completion: &Operation) -> Option<Vec<CaseResult>> {
-    fn variant<T: DeserializeOwned>(name: &str) -> Option<T> {
-        T::deserialize(StrDeserializer::<Error>::new(name)).ok()
-    }
-    let row = |row: &Value| {
-        let text = |key| row.get(key)?.as_str();
-        Some(CaseResult {
-            flaw: text("flaw").and_then(variant),
-            cause: text("cause").and_then(|json| serde_json::from_str(json).ok()),
-            message: text("message")?.to_owned(),
-            is_final: completion.get("final?").is_some(),
-            ..CaseResult::new(text("case")?, variant::<Reason>(text("ground")?)?)
-        })
-    };
-    completion.get(FAILURES)?.as_sequence()?.iter().map(row).collect()
-}
-
-/// An entry of a history as its checker must see it, given the rulings of its run.
-pub fn with_rulings<'a>(entry: &'a Operation, rulings: &[Ruling]) -> Cow<'a, Operation> {
-    let mut own = rulings.iter().filter(|it| it.failure.operation == entry.index).peekable();
-    if own.peek().is_none() {
-        return Cow::Borrowed(entry);
-    }
-    let mut results = failures(entry).unwrap_or_default();
-    for ruling in own {
+/// The failures of an execution, with the rulings of its run. `None` if it has none, and before
+/// revision 6.
+pub(super) fn failures(completion: &Operation, rulings: &[Ruling]) -> Option<Vec<CaseResult>> {
+    let listed = completion.get(FAILURES).and_then(Value::as_sequence).unwrap_or_default();
+    let mut results: Vec<CaseResult> =
+        listed.iter().map(|row| failure(row, completion)).collect::<Option<_>>()?;
+    for ruling in rulings.iter().filter(|ruling| ruling.failure.operation == completion.index) {
         match results.get_mut(ruling.failure.position) {
             Some(result) => ruling.apply_to(result),
             None => results.extend(ruling.unseen()),
         }
     }
-    let mut entry = entry.clone();
-    entry.extra.retain(|(key, _)| key != FAILURES);
-    entry.extra.push(failures_entry(&results));
-    Cow::Owned(entry)
+    (!results.is_empty()).then_some(results)
+}
+
+fn failure(row: &Value, completion: &Operation) -> Option<CaseResult> {
+    let text = |key| row.get(key)?.as_str();
+    let reason = match text(REASON) {
+        Some(name) => Reason::deserialize(StrDeserializer::<Error>::new(name)).ok()?,
+        None => Reason::Unjudged,
+    };
+    Some(CaseResult {
+        message: text("message")?.to_owned(),
+        is_final: completion.get("final?").is_some(),
+        ..CaseResult::new(text("case")?, reason)
+    })
 }

@@ -1,4 +1,5 @@
-//! What a run alone shows about a failure. Any other failure stays open, for the judge.
+//! The reasons that the histories of plan revisions 6 and 7 have for their failures. They are part
+//! of the trace hash, so a replay must give the same ones.
 
 use super::record::CaseFailure;
 use crate::plan::cases::{CaseResult, CaseVerdict, Reason};
@@ -7,24 +8,17 @@ use crate::plan::cluster_file::definition::TestOptions;
 use crate::plan::service::stable_hash;
 use crate::plan::test::{Earlier, TestPlan};
 use crate::similarity::signature;
-use crate::workloads::test_program::completion::Requests;
 
 impl CaseFailure {
-    /// `follows_failure` is about the earlier executions.
-    pub(super) fn screen(
-        &self,
-        rules: &TestPlan,
-        options: &TestOptions,
-        follows_failure: bool,
-    ) -> Reason {
+    pub(super) fn screen(&self, rules: &TestPlan, options: &TestOptions) -> Reason {
         let (result, is_in_sweep) = (&self.result, rules.is_lenient);
-        let has_failed_request = self.traffic.requests != Requests::Answered;
+        let has_failed_request = self.has_failed_request();
         let is_explained = match is_in_sweep {
             true => self.ends_at_failed_request() || self.is_known_as_honest(&rules.earlier),
             false => has_failed_request,
         };
         let is_unrecovered = match result.case.as_str() {
-            CaseResult::CHECK => options.allows_failure || !follows_failure,
+            CaseResult::CHECK => options.allows_failure || !self.follows_failure,
             _ => result.is_final && !is_in_sweep && is_explained,
         };
         let reason = if !self.is_disturbed {
@@ -49,24 +43,6 @@ impl CaseFailure {
             _ => Tracing::Unreliable,
         };
         if options.covers(result, worst, tracing) { Reason::Accepted } else { reason }
-    }
-
-    /// Whether it has followed a failed request, and no later answer.
-    fn ends_at_failed_request(&self) -> bool {
-        self.follows_fault
-            && self.traffic.requests == Requests::LastFailed
-            && (self.is_located || !self.traffic.has_late_answer)
-            && !(self.traffic.is_refused || self.hangs)
-    }
-
-    /// Whether its message may be the report of a failed request. A case that ignores errors until
-    /// its deadline has the same message whether or not it gets answers.
-    pub(crate) fn may_be_honest(&self) -> bool {
-        let traffic = &self.traffic;
-        self.follows_fault
-            && traffic.requests != Requests::Answered
-            && !(self.is_located && traffic.has_gone_on || traffic.is_refused || self.hangs)
-            && !self.text.is_empty()
     }
 
     fn is_known_as_honest(&self, earlier: &Earlier) -> bool {
