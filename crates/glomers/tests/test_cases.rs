@@ -175,16 +175,18 @@ fn a_failure_in_the_probe_is_the_first_seed() {
 
 #[test]
 fn a_budget_must_last_for_each_write_and_a_pass_states_its_coverage() {
-    // This case has two writes.
-    let Some(sandbox) = bank("counts", "deposit", &format!("repeat = false\n{API}")) else {
+    // This store never syncs, so each of its three requests may be a write.
+    let Some(sandbox) = bank("counts", "deposit balance", &format!("repeat = false\n{API}")) else {
         return;
     };
     let short = || sandbox.glomers("sweep bank.toml --strategy points --budget 1ms --out results");
-    short().expect_code(2).expect_said(&["needs 1 more seed"]);
+    short().expect_code(2).expect_said(&["needs 2 more seeds"]);
     sandbox.glomers("merge results").expect_code(2);
+
+    // So few seeds are worth waiting for.
     let ended = short();
     let last = ended.expect_code(0).stdout.lines().last().expect("it has a verdict");
-    assert!(last.contains("; 2 of ") && last.ends_with(" after 0 of 2 faults"), "{last}");
+    assert!(last.contains("; 3 of ") && last.ends_with(" after 0 of 3 faults"), "{last}");
     sandbox.glomers("merge results").expect_code(0).expect_said(&[last]);
 }
 

@@ -27,6 +27,8 @@ use crate::text::shell;
 
 /// A sweep gives up on a cluster that does not start in this many seeds. Each may take seconds.
 const MAX_FAILED_STARTS: u32 = 3;
+/// A sweep exceeds its budget by at most this many seeds, rather than give no verdict.
+const MAX_AWAITED_SEEDS: u64 = 2;
 
 /// What all seeds of a sweep share.
 pub(super) struct Test {
@@ -65,6 +67,13 @@ impl SweepArguments {
         }
     }
 
+    /// The last seed that a verdict needs, if so few are missing that a budget waits for them.
+    fn last_seed_of_short_pass(&self, test: &Test, results: &Results) -> Option<u64> {
+        let missing = results.missing(self.required_seeds(test));
+        let is_short = test.shard.count_in(&missing) <= MAX_AWAITED_SEEDS;
+        if is_short { test.shard.seeds_in(&missing).last() } else { None }
+    }
+
     fn open_file(&self, test: &Test) -> Result<(Option<SweepFile>, Results), CliError> {
         let (Some(path), Some(identity)) = (&self.out, &test.identity) else {
             return Ok((None, Results::default()));
@@ -85,8 +94,9 @@ impl SweepArguments {
         let missing = results.missing(self.seeds.clone());
         let total = budget.is_none().then(|| shard.count_in(&missing));
         let first_seed = shard.seeds_in(&missing).next();
+        let awaited_seed = self.last_seed_of_short_pass(test, &results).or(first_seed);
         let backlog = Arc::new(Backlog::new(move |seed| {
-            first_seed == Some(seed) || budget.is_none_or(|budget| !budget.left().is_zero())
+            Some(seed) <= awaited_seed || budget.is_none_or(|budget| !budget.left().is_zero())
         }));
         let mut collector = Collector {
             arguments: self,
@@ -97,7 +107,7 @@ impl SweepArguments {
             invalid: 0,
             announced: BTreeSet::new(),
             failed_starts: plan.host_kind().has_servers().then_some(0),
-            first_seed,
+            awaited_seed,
             backlog: Arc::clone(&backlog),
             budget,
             deadline: None,
@@ -153,10 +163,11 @@ struct Collector<'a> {
     announced: BTreeSet<String>,
     /// Counts the seeds of a cluster until one of them reaches its first operation.
     failed_starts: Option<u32>,
-    first_seed: Option<u64>,
+    /// No budget ends the sweep before this seed or a finding.
+    awaited_seed: Option<u64>,
     backlog: Arc<Backlog>,
     budget: Option<Budget>,
-    /// Set after the first seed or finding, so that repeated short budgets make progress.
+    /// Set after that, so that repeated short budgets make progress.
     deadline: Option<Deadline>,
     runs: Cancel,
 }
@@ -171,7 +182,7 @@ impl Collector<'_> {
             self.file = Err(error);
         }
         self.count(&result);
-        let has_progress = self.first_seed == Some(result.seed) || Examples::is_finding(&result);
+        let has_progress = self.awaited_seed == Some(result.seed) || Examples::is_finding(&result);
         if has_progress && self.deadline.is_none() {
             self.deadline = self.budget.map(|budget| budget.enforce(&self.runs, &self.backlog));
         }
