@@ -1,7 +1,7 @@
 //! Items for the `glomers` program. Any version may change them.
 
-pub use crate::plan::cluster_file::TEST;
 pub use crate::plan::cases::{CaseRequest, CaseResult, CaseVerdict, Ruling};
+pub use crate::plan::cluster_file::TEST;
 pub use crate::plan::cluster_file::accepted::Accepted;
 pub use crate::plan::cluster_file::case_placeholder::CasePlaceholder;
 pub use crate::plan::cluster_file::definition::{CASE, STATE};
@@ -21,6 +21,7 @@ pub use crate::run::servers::folders::VOLUMES;
 pub use crate::run::servers::preparation::prepare_for;
 pub use crate::search::experiment::run_experiment_with;
 pub use crate::search::judge::{Run, judge_replay};
+pub use crate::search::service::baseline::{ProbeError, baseline};
 pub use crate::search::shrink::brief::shrink_briefly;
 pub use crate::search::sweep::acceptance::Acceptance;
 pub use crate::search::sweep::backlog::{Backlog, UnfinishedSeed};
@@ -31,13 +32,13 @@ pub use crate::search::sweep::doubts::Doubt;
 pub use crate::search::sweep::effects::{Effects, Roster, StrategyEffects};
 pub use crate::search::sweep::grid::{Cell, Grid};
 pub use crate::search::sweep::limits::Limits;
-pub use crate::search::sweep::probe::baseline::{ProbeError, baseline, fit_to_test};
 pub use crate::search::sweep::probe::{Subject, is_nondeterministic, probe};
 pub use crate::search::sweep::problems::Problem;
 pub use crate::search::sweep::report::{
     describe_tried, doubts, is_in_rows, unjudged, with_partial_results,
 };
 pub use crate::search::sweep::rows::CaseRow;
+pub use crate::search::sweep::setup::fit_to_test;
 pub use crate::search::sweep::strategies::{STRATEGIES, Strategy};
 pub use crate::search::sweep::tried::ServiceResult;
 pub use crate::verdict::decision::{Outcome, decide};

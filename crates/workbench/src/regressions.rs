@@ -29,9 +29,9 @@ use crate::plan::cases::CaseResult;
 use crate::run::CheckedPlan;
 use crate::run::replay::{Replay, ReplayError};
 use crate::search::judge::{Policy, Run, judge};
+use crate::search::service::baseline::ProbeError;
+use crate::search::service::profile::TestProfile;
 use crate::search::shorter::later_seeds;
-use crate::search::sweep::probe::baseline::ProbeError;
-use crate::search::sweep::probe::profile::TestProfile;
 use crate::search::sweep::{SeedResult, Verdict};
 use crate::verdict::{Conclusion, Failure};
 

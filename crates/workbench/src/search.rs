@@ -2,22 +2,20 @@
 //!
 //! - [`sweep`]: one test under many seeds;
 //! - `judge`: the verdict on a seed, with the control runs that it takes;
-//! - `points`: where a fault can be aimed in a service; `trial`: a run with one such fault;
+//! - `service`: what a probe learns about a service and its test, and the faults to try;
 //! - [`exhaustive`]: one run in every possible delivery order;
 //! - [`shrink`]: the smallest run that fails like a given one;
 //! - `shorter`: shorter versions of a test, in which to find its failure again;
 //! - [`inevitable`]: the moment at which a run's failure became inevitable;
 //! - [`run_experiment`]: a failed run with one change, to test its cause.
 
-mod bypass;
 pub mod exhaustive;
 pub(crate) mod experiment;
 pub mod inevitable;
 pub(crate) mod judge;
-pub(crate) mod points;
+pub(crate) mod service;
 pub(crate) mod shorter;
 pub mod shrink;
 pub mod sweep;
-mod trial;
 
 pub use self::experiment::run_experiment;

@@ -6,6 +6,13 @@ use std::time::Duration;
 use glomers_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
+use super::PlannedHost;
+
+/// The seed of the run in which the probe finds the points.
+pub(crate) const PROBE_SEED: u64 = 0;
+/// How long a planned fault keeps a host down, unless it is an outage.
+pub(crate) const DOWNTIME: Duration = Duration::from_secs(1);
+
 /// What the seeds of a sweep are planned from.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Survey {
@@ -119,4 +126,9 @@ pub(crate) enum PointKind {
 /// FNV-1a. Plans store these hashes, so the function must never change.
 pub(crate) fn stable_hash(text: &str) -> u32 {
     text.bytes().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193))
+}
+
+/// The role of a host. Empty if there is no such host.
+pub(crate) fn role<'a>(hosts: &'a [PlannedHost], name: &NodeId) -> &'a str {
+    hosts.iter().find(|host| host.name == *name).map_or("", |host| &host.role)
 }

@@ -11,7 +11,7 @@ use glomers_protocol::NodeId;
 
 use crate::executor::{ExecuteError, Executor};
 use crate::plan::cluster_file::TEST;
-use crate::plan::service::PointKind;
+use crate::plan::service::{PointKind, role};
 use crate::plan::suite::aliases;
 use crate::plan::test::{CaseScope, Ending};
 use crate::plan::{Plan, PlannedHost};
@@ -21,8 +21,7 @@ use crate::run::nemeses::script::{self, Start, Statement, Trigger, TriggerEvent}
 use crate::run::replay::Replay;
 use crate::run::requests::{Entry, Selector};
 use crate::search::judge::Run;
-use crate::search::points::role;
-use crate::search::sweep::probe::profile::{TestProfile, expectations};
+use crate::search::service::profile::{TestProfile, expectations};
 
 /// How many occurrences of each request get the fault, if it begins with the kept words, and if
 /// not. A worker that polls sends the same request without end.

@@ -5,6 +5,7 @@
 //! the other side. Sweeps tell requests apart by their [`name`], for which the `decoder` may need
 //! earlier traffic. Scripts may also use the [`FirstWords`] of a write.
 
+pub(crate) mod bypass;
 mod decoder;
 pub(super) mod framing;
 mod log;
@@ -14,6 +15,7 @@ mod retries;
 pub(crate) mod samples;
 mod statement;
 pub(super) mod status;
+pub(crate) mod transactions;
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -29,7 +29,7 @@ use std::ops::ControlFlow;
 use glomers_check::Validity;
 use glomers_world::HAS_SUPERVISOR;
 
-pub(crate) use self::baselines::{Baselines, reseeded, with_readings};
+pub(crate) use self::baselines::{Baselines, calm, reseeded, with_readings};
 use self::controls::{Choice, Evidence, blame};
 pub(crate) use self::policy::{LONG_RECOVERY, Policy, without_faults};
 use self::runs::Runs;

@@ -33,10 +33,9 @@ pub(crate) mod problems;
 mod promise;
 mod released;
 pub(crate) mod report;
-mod reruns;
 pub(crate) mod rows;
 mod seed;
-mod setup;
+pub(crate) mod setup;
 pub(crate) mod strategies;
 mod swarm;
 mod table;
@@ -64,6 +63,7 @@ use super::judge::{Judged, Replacement, is_inconclusive};
 use crate::plan::cases::CaseResult;
 use crate::run::account::CommandTally;
 use crate::run::nemeses::STALL;
+use crate::search::service::results::case_results;
 use crate::text::count;
 use crate::verdict::effects::{Untested, omissions};
 use crate::verdict::facts::Policy;
@@ -251,7 +251,7 @@ impl SeedResult {
             .find(|it| is_undecided_test && it.remark == Some(RemarkKind::Hint));
         let mut limits = conclusion.model_limits.iter();
         let unrepeatable = limits.find(|limit| limit.deviation.affects_repeatability());
-        let cases = cases::of(account);
+        let cases = case_results(account);
         Self {
             service: None,
             episodes: None,

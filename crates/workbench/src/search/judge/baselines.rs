@@ -9,13 +9,14 @@ use glomers_world::Limits;
 use super::runs::{Execute, Runs};
 use crate::executor::ExecuteError;
 use crate::plan::cluster_file::definition::STATE_TIMEOUT;
+use crate::plan::service::{DOWNTIME, PROBE_SEED};
 use crate::plan::test::{CaseScope, Habits, Intervention, TestPlan};
-use crate::plan::{KillStorage, Plan};
+use crate::plan::{KillStorage, Load, Plan};
 use crate::run::account::Account;
 use crate::run::nemeses::script::{self, Statement};
+use crate::run::requests::transactions::Transactions;
 use crate::run::requests::{Exchange, name};
-use crate::search::points::Transactions;
-use crate::search::trial::{DOWNTIME, PROBE_SEED, calm};
+use crate::workloads::test_program::execution;
 
 /// Beyond this size, the runs that were not used for the longest time are forgotten.
 const MAX_BYTES: usize = 256 << 20;
@@ -123,6 +124,26 @@ impl Baselines {
 fn size(account: &Account) -> usize {
     let lines = account.snapshots.iter().flat_map(|it| &it.lines).flat_map(|lines| lines.iter());
     lines.map(String::len).sum::<usize>() + (1 + account.requests.len()) * BYTES_PER_REQUEST
+}
+
+/// One execution of a plan's test, without faults.
+pub(crate) fn calm(base: &Plan) -> Plan {
+    Plan {
+        operations: Some(vec![execution(0)]),
+        concurrency: 1,
+        nemesis: Vec::new(),
+        nemesis_script: None,
+        nemesis_delay: Duration::ZERO,
+        expectations: Vec::new(),
+        settings: base.settings.clone().without(|_| true),
+        load: Load {
+            is_planned: true,
+            waits_for_recovery: base.load.waits_for_recovery,
+            ..Load::default()
+        },
+        fail_fast: true,
+        ..base.clone()
+    }
 }
 
 /// The first executions of a plan, without the recovery and the check.

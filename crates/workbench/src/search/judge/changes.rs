@@ -8,14 +8,13 @@ use glomers_world::Side;
 
 use super::runs::Change;
 use crate::plan::Plan;
-use crate::plan::service::PointKind;
+use crate::plan::service::{DOWNTIME, PointKind};
 use crate::plan::test::{Hold, Intervention, Loss};
 use crate::run::account::Account;
 use crate::run::nemeses::script::{self, Start, Statement};
 use crate::run::nemeses::{ConnectionFault, Fault, KILL, REACTION_TIME};
 use crate::run::requests::{Entry, Exchange, MIN_WAIT};
 use crate::run::test_host::{CaseFailure, CaseRun};
-use crate::search::trial::DOWNTIME;
 use crate::workloads::test_program::execution;
 
 /// A test that is cut off may retry forever, so it gets only this much more time than it had taken.

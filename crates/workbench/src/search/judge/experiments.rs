@@ -19,8 +19,8 @@ use crate::plan::cases::{CaseResult, CaseVerdict, Cause, Extent, Flaw, Reason, R
 use crate::plan::cluster_file::TEST;
 use crate::run::account::Account;
 use crate::run::nemeses::{Fault, KILL};
+use crate::run::requests::bypass::bypassed_stores;
 use crate::run::test_host::{CaseFailure, CaseRun, TEARDOWN, TestRecord};
-use crate::search::bypass::bypassed_stores;
 use crate::workloads::test_program::completion::Requests;
 
 /// A failure at an unknown time is compared with this many streaks of failed requests.
@@ -80,7 +80,7 @@ impl ControlRuns for Experiments<'_, '_> {
                 !replay.nodes.contains(&request.src)
                     && bypassed_stores(&replay.hosts(), &account.exchanges).contains(&request.dest)
             }),
-            has_failed_request: failure.traffic.requests != Requests::Answered,
+            has_failed_request: failure.has_failed_request(),
             may_be_honest: failure.may_be_honest(),
             lacks_message: failure.text.is_empty(),
             is_retried: failure.is_retried,

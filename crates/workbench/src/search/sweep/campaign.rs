@@ -27,7 +27,7 @@ use super::tried::{PlanSize, ServiceResult, TrialResult};
 use super::turn::{Draft, Turn};
 use crate::plan::Plan;
 use crate::run::PlanError;
-use crate::search::trial::{Pass, Trial};
+use crate::search::service::trial::{Pass, Trial};
 
 /// A sweep that is ready to run.
 #[derive(Debug)]

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::SeedResult;
 use super::doubts::Doubt;
-use crate::search::trial::{self, Action, Trial};
+use crate::search::service::trial::{self, Action, Trial};
 
 /// A table with a column for each fault.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]

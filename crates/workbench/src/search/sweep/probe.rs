@@ -4,17 +4,12 @@
 //! - `subject`: the result; `failed`: the runs that were not valid;
 //! - `sample`: the run that shows whether runs repeat;
 //! - `phases`: the points at which episodes attack; `roles`: what each role must survive there;
-//! - `baseline`, `profile` and `survey`: the runs of a test program; `stores`: its data;
-//! - `fixtures`: the requests with which that program prepares its data.
+//! - `survey`: the runs of a [service](crate::search::service) and its test program.
 
-pub(crate) mod baseline;
 mod failed;
-mod fixtures;
 mod phases;
-pub(crate) mod profile;
 pub(super) mod roles;
 mod sample;
-mod stores;
 mod subject;
 pub(super) mod survey;
 
@@ -23,7 +18,6 @@ use std::time::Duration;
 use glomers_check::Operation;
 use glomers_world::HAS_SUPERVISOR;
 
-use self::baseline::{ProbeError, baseline};
 use self::failed::FailedProbe;
 use self::sample::{Sample, is_broken};
 #[cfg(test)]
@@ -36,6 +30,7 @@ use crate::plan::{FaultScript, KillStorage, Load, Plan};
 use crate::run::CheckedPlan;
 use crate::run::nemeses::{DISK_ERRORS, KILL, STALL};
 use crate::search::judge::{Run, without_faults};
+use crate::search::service::baseline::{ProbeError, baseline};
 use crate::text::joined;
 
 /// A node has threads if they take turns this often during a few operations. The helper threads of

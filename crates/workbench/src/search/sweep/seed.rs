@@ -9,7 +9,6 @@ use glomers_check::Validity;
 
 use super::probe::survey::fails_beside_itself;
 use super::promise::is_consensus;
-use super::reruns::learn_templates;
 use super::setup::Setup;
 use super::strategies::{OVERLAP, Strategy};
 use super::swarm::has_final_operations;
@@ -18,12 +17,13 @@ use super::turn::fault_name;
 use super::{Behavior, SeedResult, Verdict};
 use crate::executor::{ExecuteError, Executor, Job};
 use crate::plan::cases::{DataCheck, Gap};
+use crate::plan::service::role;
 use crate::plan::{KillStorage, Plan};
 use crate::run::nemeses::KILL;
 use crate::run::{CheckedPlan, PlanError};
 use crate::search::judge::{Judged, Policy, Replacement, Run, judge_with};
-use crate::search::points::role;
-use crate::search::trial::Trial;
+use crate::search::service::templates::learn_templates;
+use crate::search::service::trial::Trial;
 use crate::verdict::Conclusion;
 use crate::verdict::effects::Untested;
 

@@ -6,17 +6,16 @@ use glomers_world::{HAS_SUPERVISOR, LatencyDistribution};
 
 use super::limits::Limits;
 use super::probe::Subject;
-use super::probe::baseline::fit_to_test;
 use super::probe::survey::SECOND_SEED;
 use super::promise;
 use super::table::Table;
 use crate::plan::cases::CaseResult;
 use crate::plan::service::{PointKind, Survey};
 use crate::plan::test::Ending;
-use crate::plan::{KillStorage, Plan, PlannedHost};
+use crate::plan::{ClusterFile, KillStorage, Plan, PlannedHost};
 use crate::run::nemeses::{ADVERSARY, KILL, OPERATOR, STALL};
 use crate::search::judge::Baselines;
-use crate::search::trial::{Action, Trial};
+use crate::search::service::trial::{Action, Trial};
 
 /// After a planned outage, the recovery time grows by this much.
 const GRACE: Duration = Duration::from_secs(10);
@@ -205,4 +204,17 @@ pub(super) fn relevant_if(holds: bool, otherwise: &'static str) -> Result<(), Re
 
 pub(super) fn unless_ruled_out(option: Option<&str>) -> Result<(), Reason> {
     option.map_or(Ok(()), |option| Err(Reason::Obstacle(format!("ruled out by {option}"))))
+}
+
+/// Makes the faults last for a whole execution of a test with this length.
+pub fn fit_to_test(plan: &mut Plan, length: Duration, limits: &Limits) {
+    if limits.fixes_length {
+        return;
+    }
+    // A test that doesn't retry may never succeed under faults, so it first gets time without them.
+    if !limits.fixes_delay && plan.cluster.as_ref().is_some_and(ClusterFile::repeats_failing_test) {
+        // A sweep may double the latency.
+        plan.nemesis_delay = 2 * length;
+    }
+    plan.time_limit = plan.nemesis_delay + plan.time_limit.max(length);
 }

@@ -18,7 +18,7 @@ use super::limits::RECOVERY;
 use super::setup::{Reason, Setup};
 use super::turn::{Draft, Turn};
 use crate::plan::service::Survey;
-use crate::search::trial::Trial;
+use crate::search::service::trial::Trial;
 
 /// One way to look for bugs.
 #[derive(Debug)]

@@ -7,9 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::plan::Plan;
 use crate::plan::cases::DataCheck;
-use crate::plan::service::Survey;
-use crate::search::points::role;
-use crate::search::trial::{Action, DOWNTIME, Outage, Trial};
+use crate::plan::service::{DOWNTIME, Survey, role};
+use crate::search::service::trial::{Action, Outage, Trial};
 
 /// What one seed of a service has tried.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]

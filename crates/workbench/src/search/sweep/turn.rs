@@ -8,11 +8,12 @@ use glomers_node::Random;
 use super::limits::Swarm;
 use super::setup::Setup;
 use super::{promise, swarm};
+use crate::plan::service::PROBE_SEED;
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, KillStorage, Plan};
 use crate::run::nemeses::{ADVERSARY, KILL, LATE, OPERATOR, STALL};
 use crate::run::registry::find_setting;
-use crate::search::trial::{Action, PROBE_SEED, Trial};
+use crate::search::service::trial::{Action, Trial};
 use crate::text::joined;
 
 /// The time limit of seed 0, if seeds grow. Every second seed adds a second.

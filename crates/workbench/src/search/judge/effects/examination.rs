@@ -21,7 +21,7 @@ use super::{Anomaly, Examined, FaultedRun, Stop};
 use crate::plan::Plan;
 use crate::plan::cases::{DataCheck, Deviation, Difference, Flaw, Gap};
 use crate::run::account::Account;
-use crate::search::bypass::bypassed_stores;
+use crate::run::requests::bypass::bypassed_stores;
 use crate::search::judge::baselines::{Baselines, FixedParts, observing, without_fault};
 use crate::search::judge::runs::{Abort, Runs};
 

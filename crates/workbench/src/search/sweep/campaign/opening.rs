@@ -3,8 +3,8 @@
 use glomers_check::internal::CompactSort;
 
 use super::{Member, Slot};
+use crate::search::service::trial::Pass;
 use crate::search::sweep::setup::Setup;
-use crate::search::trial::Pass;
 
 /// One of those seeds.
 #[derive(Debug)]

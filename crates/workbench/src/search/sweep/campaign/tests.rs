@@ -5,13 +5,12 @@ use glomers_node::Random;
 
 use super::*;
 use crate::plan::episodes::{self, Phase, Strike};
-use crate::plan::service::{Context, Point, PointKind, Survey};
+use crate::plan::service::{Context, PROBE_SEED, Point, PointKind, Survey};
 use crate::plan::{ClusterFile, KillStorage};
 use crate::run::nemeses::adversary::{FAULTS, TACTICS};
 use crate::run::nemeses::{ADVERSARY, OPERATOR, STALL};
 use crate::search::sweep::Swarm;
 use crate::search::sweep::probe::PhasePoints;
-use crate::search::trial::PROBE_SEED;
 
 const CLIENT: &str = "[client]\nrun = 'client'";
 const TEST: &str = "[test]\nrun = 'test'";

@@ -5,21 +5,23 @@ use std::time::Duration;
 
 use glomers_protocol::NodeId;
 
-use super::baseline::ProbeError;
 use super::failed::FailedProbe;
-use super::fixtures::{Flushes, remove_bypasses};
-use super::profile::{TestProfile, cases, has_failed, lost_requests, shared_cases};
-use super::stores;
 use super::subject::Subject;
 use crate::executor::Executor;
-use crate::plan::service::{Point, PointKind, Survey};
+use crate::plan::service::{DOWNTIME, Point, PointKind, Survey};
 use crate::plan::{FaultScript, Plan, PlannedHost};
 use crate::run::nemeses::KILL;
 use crate::run::requests::{Entry, MAX_ENTRIES};
 use crate::search::judge::{Run, may_clash};
-use crate::search::points::{MAX_POINTS, Vocabulary, covers, points};
+use crate::search::service::baseline::ProbeError;
+use crate::search::service::fixtures::{Flushes, remove_bypasses};
+use crate::search::service::points::{MAX_POINTS, Vocabulary, covers, points};
+use crate::search::service::profile::{
+    TestProfile, cases, has_failed, lost_requests, shared_cases,
+};
+use crate::search::service::stores;
+use crate::search::service::trial::{self};
 use crate::search::sweep::limits::Limits;
-use crate::search::trial::{self, DOWNTIME};
 use crate::text::grouped;
 use crate::verdict::Conclusion;
 use crate::workloads::test_program::execution;

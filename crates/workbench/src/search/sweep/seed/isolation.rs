@@ -7,7 +7,7 @@ use crate::plan::test::CaseScope;
 use crate::run::CheckedPlan;
 use crate::run::account::Account;
 use crate::run::test_host::CaseRun;
-use crate::search::sweep::probe::profile::expectations;
+use crate::search::service::profile::expectations;
 
 /// Where the results don't show which case reaches a point, this many are tried.
 const MAX_CANDIDATES: usize = 64;

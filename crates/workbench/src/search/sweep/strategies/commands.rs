@@ -4,11 +4,11 @@ use super::{Strategy, selection};
 use crate::plan::PlannedHost;
 use crate::plan::service::Survey;
 use crate::run::nemeses::{AIMED_AT_COMMANDS, KILL, OPERATOR};
+use crate::search::service::trial::{Action, Outage, Trial};
 use crate::search::sweep::limits;
 use crate::search::sweep::promise::is_consensus;
 use crate::search::sweep::setup::{Reason, Setup, relevant_if, unless_ruled_out};
 use crate::search::sweep::turn::{Draft, Turn, describe_faults};
-use crate::search::trial::{Action, Outage, Trial};
 
 pub(super) const STRATEGY: Strategy = Strategy {
     name: limits::COMMANDS,

@@ -2,8 +2,8 @@
 
 use super::{OVERLAP, Strategy};
 use crate::plan::service::Survey;
+use crate::search::service::trial::{Action, Pass, Trial};
 use crate::search::sweep::setup::{Reason, Setup};
-use crate::search::trial::{Action, Pass, Trial};
 
 pub(super) const STRATEGY: Strategy = Strategy {
     name: "overlap",

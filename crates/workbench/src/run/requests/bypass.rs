@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use glomers_protocol::NodeId;
 
-use super::points::role;
+use super::{Entry, Exchange};
 use crate::plan::PlannedHost;
 use crate::plan::cluster_file::TEST;
-use crate::run::requests::{Entry, Exchange};
+use crate::plan::service::role;
 
 /// The stores of an *application*: a host that calls another role in order to answer the test. The
 /// test's own requests to them only prepare and inspect the data. Empty without an application.
-pub(super) fn bypassed_stores(hosts: &[PlannedHost], exchanges: &[Exchange]) -> BTreeSet<NodeId> {
+pub(crate) fn bypassed_stores(hosts: &[PlannedHost], exchanges: &[Exchange]) -> BTreeSet<NodeId> {
     let roles = |Entry { src, dest, .. }: &Entry| (role(hosts, src), role(hosts, dest));
     let is_call = |request: &&Entry| {
         let (caller, called) = roles(request);

@@ -19,22 +19,22 @@ const SAMPLES: usize = 6;
 
 /// What a sweep can see of the data.
 #[derive(Default)]
-pub(super) struct Visibility {
+pub(in crate::search) struct Visibility {
     /// A sentence on each role whose data is not judged.
-    pub(super) blind_spots: Vec<String>,
+    pub(in crate::search) blind_spots: Vec<String>,
     /// Whether there are stores, but none shows any change.
-    pub(super) is_constant: bool,
+    pub(in crate::search) is_constant: bool,
 }
 
 /// The hosts that have the key `state`, or that have replied in the protocol of a database.
-pub(super) fn find(hosts: &[PlannedHost], baseline: &Account) -> BTreeSet<NodeId> {
+pub(in crate::search) fn find(hosts: &[PlannedHost], baseline: &Account) -> BTreeSet<NodeId> {
     let declared = hosts.iter().filter(|host| host.has_state).map(|host| &host.name);
     let queries = baseline.exchanges.iter().filter(|it| it.status() == Some(Status::Success));
     declared.chain(queries.map(|query| &query.request.dest)).cloned().collect()
 }
 
 /// `probe` executes the test once, and `baseline` has done so too.
-pub(super) fn examine(
+pub(in crate::search) fn examine(
     probe: &Plan,
     baseline: &Account,
     executor: &Executor<'_>,

@@ -5,7 +5,7 @@ use glomers_world::internal::Payload;
 use super::*;
 use crate::run::account::{Effect, InjectedFault};
 use crate::run::requests::{Entry, Tracker};
-use crate::search::points::points;
+use crate::search::service::points::points;
 
 /// The entries of one request, on a connection with this number.
 fn exchange(number: u64, hosts: [&str; 2], request: &str, syncs: bool) -> Vec<Entry> {

@@ -5,17 +5,17 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::baseline::{ProbeError, baseline};
+use super::points::points;
+use super::trial::{Action, Trial};
 use crate::executor::{ExecuteError, Executor};
 use crate::plan::cases::CaseResult;
-use crate::plan::service::{Point, PointKind};
+use crate::plan::service::{DOWNTIME, PROBE_SEED, Point, PointKind};
 use crate::plan::test::{Habits, TestPlan};
 use crate::plan::{FaultScript, KillStorage, Plan};
 use crate::run::CheckedPlan;
 use crate::run::account::Account;
 use crate::run::test_host::CaseRun;
-use crate::search::judge::Run;
-use crate::search::points::points;
-use crate::search::trial::{self, Action, DOWNTIME, PROBE_SEED, Trial};
+use crate::search::judge::{Run, calm};
 use crate::verdict::Conclusion;
 
 #[derive(Default)]
@@ -24,14 +24,13 @@ pub(crate) struct TestProfile {
     pub(crate) duration: Duration,
     /// In the order of the suite.
     pub(crate) cases: Vec<String>,
-    pub(super) habits: Habits,
+    pub(in crate::search) habits: Habits,
 }
 
 impl TestProfile {
     /// Runs the whole test of a seed's plan without faults, and then with lost requests.
     pub(crate) fn learn(seed: &Plan, executor: &Executor<'_>) -> Result<Self, ProbeError> {
-        let plan =
-            Plan { test_rules: TestPlan::default(), time_limit: DOWNTIME, ..trial::calm(seed) };
+        let plan = Plan { test_rules: TestPlan::default(), time_limit: DOWNTIME, ..calm(seed) };
         let Some((_, run)) = baseline(&plan, executor)? else { return Ok(Self::default()) };
         let baseline = run.conclusion;
         let mut profile = Self::of(&baseline);
@@ -42,7 +41,7 @@ impl TestProfile {
     }
 
     /// What the valid run without faults shows.
-    pub(super) fn of(baseline: &Conclusion) -> Self {
+    pub(in crate::search) fn of(baseline: &Conclusion) -> Self {
         let names = cases(baseline).iter().map(|case| &case.name);
         Self {
             duration: duration(baseline),
@@ -52,25 +51,25 @@ impl TestProfile {
     }
 
     /// Adds the run of [`lost_requests`].
-    pub(super) fn add_losses(&mut self, run: &Conclusion) {
+    pub(in crate::search) fn add_losses(&mut self, run: &Conclusion) {
         self.habits.is_fragile |= has_failed(run);
         self.add_faults(run);
     }
 
     /// Adds what passing cases have logged under faults.
-    pub(super) fn add_faults(&mut self, run: &Conclusion) {
+    pub(in crate::search) fn add_faults(&mut self, run: &Conclusion) {
         let entries = cases(run).iter().flat_map(|case| &case.log_entries);
         self.habits.expected.extend(entries);
     }
 
     /// A run that only observes one execution.
-    pub(super) fn probe(&self, plan: &Plan) -> Plan {
+    pub(in crate::search) fn probe(&self, plan: &Plan) -> Plan {
         Plan {
             seed: PROBE_SEED,
             time_limit: 2 * self.duration + DOWNTIME,
             nemesis_kill_storage: KillStorage::Kept,
             test_rules: TestPlan::observing(self.habits.clone()),
-            ..trial::calm(plan)
+            ..calm(plan)
         }
     }
 
@@ -85,7 +84,7 @@ impl TestProfile {
 
 /// A run that loses the last request of each kind that the test sends, which can't harm a test that
 /// retries.
-pub(super) fn lost_requests(probe: &Plan, baseline: &Conclusion) -> Plan {
+pub(in crate::search) fn lost_requests(probe: &Plan, baseline: &Conclusion) -> Plan {
     let entries = &baseline.facts.account.requests;
     let mut own = points(&probe.hosts(), entries, cases(baseline), |entry| entry.name.clone());
     own.retain(|point| point.kind != PointKind::Sync && !probe.nodes.contains(&point.src));
@@ -112,17 +111,17 @@ fn duration(Conclusion { facts, .. }: &Conclusion) -> Duration {
     facts.executions.first().map_or(Duration::ZERO, |it| it.end.saturating_sub(facts.account.ready))
 }
 
-pub(super) fn has_failed(run: &Conclusion) -> bool {
+pub(in crate::search) fn has_failed(run: &Conclusion) -> bool {
     run.facts.executions.iter().any(|execution| !execution.is_ok)
         || cases(run).iter().any(CaseRun::has_failed)
 }
 
-pub(super) fn cases(run: &Conclusion) -> &[CaseRun] {
+pub(in crate::search) fn cases(run: &Conclusion) -> &[CaseRun] {
     &run.facts.account.test.cases
 }
 
 /// The cases that may have sent requests, at unknown times.
-pub(super) fn shared_cases(run: &Conclusion) -> Vec<String> {
+pub(in crate::search) fn shared_cases(run: &Conclusion) -> Vec<String> {
     let test = &run.facts.account.test;
     let shared = test.cases.iter().filter(|case| case.likely_period.is_none());
     distinct(shared.filter(|case| !test.writes_in(&case.period).is_empty()).map(|case| &case.name))

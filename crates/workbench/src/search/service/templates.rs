@@ -29,7 +29,7 @@ struct Comparison<'a> {
 }
 
 /// Gives the failures of a run their templates, and keeps one of those that then are equal.
-pub(super) fn learn_templates(
+pub(in crate::search) fn learn_templates(
     results: &mut Vec<CaseResult>,
     plan: &CheckedPlan,
     execute: &dyn Fn(CheckedPlan) -> Result<Conclusion, ExecuteError>,

@@ -7,23 +7,19 @@ use glomers_protocol::NodeId;
 
 use crate::plan::cases::CaseVerdict;
 use crate::plan::cluster_file::TEST;
-use crate::plan::service::{Point, PointKind, Survey};
+use crate::plan::service::{DOWNTIME, Point, PointKind, Survey};
 use crate::plan::span::Span;
 use crate::plan::test::CaseScope;
-use crate::plan::{FaultScript, Load, OperatorCommand, Plan, PlannedHost, PlannedOperation};
+use crate::plan::{FaultScript, OperatorCommand, Plan, PlannedHost, PlannedOperation};
 use crate::run::account::{Account, Omission};
 use crate::run::nemeses::OPERATOR;
 use crate::run::requests::RETRY_WINDOW;
+use crate::search::judge::calm;
 use crate::workloads;
 use crate::workloads::test_program::execution;
 
-/// The seed of the run in which the probe finds the points.
-pub(super) const PROBE_SEED: u64 = 0;
-
-/// How long a host is down, unless the trial is an outage. Random faults last up to twice as long.
-pub(super) const DOWNTIME: Duration = Duration::from_secs(1);
 /// So many errors exhaust most pools of connections.
-pub(super) const ERRORS_OF_LEAK: usize = 32;
+pub(in crate::search) const ERRORS_OF_LEAK: usize = 32;
 
 /// How much later than expected a point may occur, besides taking twice as long.
 const SLACK: Duration = Duration::from_secs(1);
@@ -37,31 +33,32 @@ const MAX_LATENESS: Duration = Duration::from_secs(70);
 const GRACE_PERIOD: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Trial {
-    pub(super) action: Action,
+pub(in crate::search) struct Trial {
+    pub(in crate::search) action: Action,
     /// Where the fault begins. Without a point, that is after the execution.
-    pub(super) point: Option<Point>,
+    pub(in crate::search) point: Option<Point>,
     /// The index of the point's occurrence, modulo their number.
-    pub(super) occurrence: usize,
+    pub(in crate::search) occurrence: usize,
     /// How long an execution takes without faults.
-    pub(super) duration: Duration,
+    pub(in crate::search) duration: Duration,
     /// Whether the retries of a lost request are lost too.
-    pub(super) loses_retries: bool,
-    pub(super) pass: Pass,
+    pub(in crate::search) loses_retries: bool,
+    pub(in crate::search) pass: Pass,
 }
 
 /// The parts of a sweep's plan, the likeliest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Pass {
+pub(in crate::search) enum Pass {
     /// One fault at each write.
     First,
-    /// The other faults at writes, a short outage of each role, and an overlap that has failed.
+    /// The other faults at writes, one at each read beside them, a short outage of each role, and
+    /// an overlap that has failed.
     Likely,
     Rest,
 }
 
 #[derive(Debug, Clone, PartialEq)]
-pub(super) enum Action {
+pub(in crate::search) enum Action {
     KillSender,
     LoseReply,
     CutPower,
@@ -98,7 +95,7 @@ pub(super) enum Action {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Outage {
+pub(in crate::search) enum Outage {
     Kill,
     /// Short kills, one after another. Some state goes wrong only at a later reconnection.
     Flap,
@@ -112,7 +109,7 @@ pub(super) enum Outage {
 
 impl Outage {
     /// The name of its fault.
-    pub(super) fn name(self) -> &'static str {
+    pub(in crate::search) fn name(self) -> &'static str {
         match self {
             Self::Kill | Self::Flap | Self::Busy(_) | Self::Vanish => "kill",
             Self::Pause => "pause",
@@ -122,14 +119,18 @@ impl Outage {
 }
 
 impl Trial {
-    pub(super) fn new(action: Action, point: Option<&Point>, duration: Duration) -> Self {
+    pub(in crate::search) fn new(
+        action: Action,
+        point: Option<&Point>,
+        duration: Duration,
+    ) -> Self {
         let occurrence = point.map_or(0, Point::planned_occurrence);
         let point = point.cloned();
         Self { action, point, occurrence, duration, loses_retries: false, pass: Pass::Rest }
     }
 
     /// The cases that may reach its point alone. A busy outage has to fail many.
-    pub(super) fn cases<'a>(&'a self, survey: &'a Survey) -> &'a [String] {
+    pub(in crate::search) fn cases<'a>(&'a self, survey: &'a Survey) -> &'a [String] {
         match (&self.action, &self.point) {
             (Action::Outage { kind: Outage::Busy(_), .. }, _) | (_, None) => &[],
             (_, Some(point)) if point.context.is_shared => &survey.shared_cases,
@@ -138,7 +139,7 @@ impl Trial {
     }
 
     /// The host that loses power, if one does.
-    pub(super) fn unpowered(&self) -> Option<&NodeId> {
+    pub(in crate::search) fn unpowered(&self) -> Option<&NodeId> {
         match &self.action {
             Action::CutPower => self.point.as_ref().map(|point| &point.dest),
             Action::Outage { kind: Outage::Vanish, hosts, .. } => hosts.first(),
@@ -147,12 +148,12 @@ impl Trial {
         }
     }
 
-    pub(super) fn outage(&self) -> Option<Duration> {
+    pub(in crate::search) fn outage(&self) -> Option<Duration> {
         if let Action::Outage { lasts, .. } = self.action { Some(lasts) } else { None }
     }
 
     /// The run, with the other options of `base`.
-    pub(super) fn plan(&self, base: &Plan) -> Plan {
+    pub(in crate::search) fn plan(&self, base: &Plan) -> Plan {
         let mut plan = calm(base);
         if let Action::Command { index, fault, .. } = self.action {
             plan.nemesis = vec![fault.name().to_owned(), OPERATOR.to_owned()];
@@ -211,7 +212,7 @@ impl Trial {
     }
 
     /// The trial for a run of only this case. `None` if that does not reach its point.
-    pub(super) fn isolated(
+    pub(in crate::search) fn isolated(
         &self,
         case: &str,
         hosts: &[PlannedHost],
@@ -228,7 +229,7 @@ impl Trial {
     }
 
     /// Describes what its run has injected. Faults after the last failure that counts are left out.
-    pub(super) fn describe(&self, account: &Account) -> String {
+    pub(in crate::search) fn describe(&self, account: &Account) -> String {
         let failures = account.test.failures();
         let counted = failures.filter(|it| it.result.reason.verdict() < CaseVerdict::Interrupted);
         let end = counted.map(|it| account.ready + it.at).max().unwrap_or(Duration::MAX);
@@ -307,7 +308,7 @@ impl Trial {
         starts.map(|start| start + &kill).collect()
     }
 
-    pub(super) fn script(&self, plan: &Plan) -> String {
+    pub(in crate::search) fn script(&self, plan: &Plan) -> String {
         let (start, downtime) = (self.start(self.delay()), Span(DOWNTIME));
         match (&self.action, &self.point) {
             (Action::Outage { kind, hosts, lasts }, _) => {
@@ -360,38 +361,18 @@ impl Trial {
     }
 }
 
-/// One execution of a plan's test, without faults.
-pub(super) fn calm(base: &Plan) -> Plan {
-    Plan {
-        operations: Some(vec![execution(0)]),
-        concurrency: 1,
-        nemesis: Vec::new(),
-        nemesis_script: None,
-        nemesis_delay: Duration::ZERO,
-        expectations: Vec::new(),
-        settings: base.settings.clone().without(|_| true),
-        load: Load {
-            is_planned: true,
-            waits_for_recovery: base.load.waits_for_recovery,
-            ..Load::default()
-        },
-        fail_fast: true,
-        ..base.clone()
-    }
-}
-
 /// The statement that makes a host and its peers recover, in an execution of this duration.
-pub(super) fn kill_midway(host: &NodeId, duration: Duration) -> String {
+pub(in crate::search) fn kill_midway(host: &NodeId, duration: Duration) -> String {
     format!("at {} for {} kill {host}\n", Span(duration / 2), Span(DOWNTIME))
 }
 
 /// The other hosts whose links may be cut.
-pub(super) fn peers(plan: &Plan, hosts: &[NodeId]) -> Vec<NodeId> {
+pub(in crate::search) fn peers(plan: &Plan, hosts: &[NodeId]) -> Vec<NodeId> {
     let allowed = plan.hosts().into_iter().filter(|host| host.faults.allow("partition"));
     allowed.map(|host| host.name).filter(|name| !hosts.contains(name)).collect()
 }
 
-pub(super) fn list(hosts: &[NodeId]) -> String {
+pub(in crate::search) fn list(hosts: &[NodeId]) -> String {
     hosts.iter().map(NodeId::as_str).collect::<Vec<_>>().join(", ")
 }
 

@@ -1,29 +1,26 @@
 //! Groups the requests and syncs of a run into the points at which a fault can be aimed.
 
-mod transactions;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
 
-use self::transactions::SEPARATOR;
-pub(super) use self::transactions::{Transactions, is_commit};
 use crate::plan::PlannedHost;
 use crate::plan::cluster_file::TEST;
-use crate::plan::service::{Context, Point, PointKind};
+use crate::plan::service::{Context, Point, PointKind, role};
+use crate::run::requests::transactions::{SEPARATOR, Transactions};
 use crate::run::requests::{Entry, StatementDigest, name};
 use crate::run::test_host::{CaseRun, likely_case};
 
-pub(super) const MAX_POINTS: usize = 2_000;
+pub(in crate::search) const MAX_POINTS: usize = 2_000;
 const MAX_OCCURRENCES: usize = 16;
 /// A handshake consists of the first requests on a connection that goes on to serve others.
 const HANDSHAKE_REQUESTS: usize = 3;
 /// A request is aimed at in this many of the cases that send it, since each asserts other things.
-pub(super) const MAX_CASES: usize = 4;
+pub(in crate::search) const MAX_CASES: usize = 4;
 
 /// Tells the fixed parts of requests from their identifiers, which change with the seed.
-pub(super) struct Vocabulary<'a> {
+pub(in crate::search) struct Vocabulary<'a> {
     fixed: BTreeSet<&'a str>,
     /// Whether an identifier may consist of letters only.
     has_random_words: bool,
@@ -32,7 +29,7 @@ pub(super) struct Vocabulary<'a> {
 }
 
 impl<'a> Vocabulary<'a> {
-    pub(super) fn new(entries: &'a [Entry], with_other_seed: &'a [Entry]) -> Self {
+    pub(in crate::search) fn new(entries: &'a [Entry], with_other_seed: &'a [Entry]) -> Self {
         let [one, other] = [entries, with_other_seed].map(|all| {
             all.iter().flat_map(|entry| name::pieces(&entry.name)).collect::<BTreeSet<_>>()
         });
@@ -52,7 +49,7 @@ impl<'a> Vocabulary<'a> {
 
     /// The name of a request, which may be from a third run, without its identifiers. If several
     /// statements have that name, the digest of its own one follows.
-    pub(super) fn words(&self, entry: &Entry) -> String {
+    pub(in crate::search) fn words(&self, entry: &Entry) -> String {
         let name = self.name(entry);
         match (entry.content.statement, self.statements.get(&name)) {
             (Some(digest), Some(all)) if all.len() > 1 && all.contains(&digest) => {
@@ -77,7 +74,7 @@ fn is_word(part: &str) -> bool {
 
 /// The distinct requests and syncs between roles, once for each of the `cases` that reaches them.
 /// Without cases, the whole run is one.
-pub(super) fn points(
+pub(in crate::search) fn points(
     hosts: &[PlannedHost],
     entries: &[Entry],
     cases: &[CaseRun],
@@ -275,7 +272,7 @@ fn enclosing_requests(entries: &[Entry]) -> Vec<Option<&Entry>> {
 }
 
 /// Whether an entry is a sync, or a request that does more than prepare another one.
-pub(super) fn is_executed(entries: &[Entry], index: usize) -> bool {
+pub(in crate::search) fn is_executed(entries: &[Entry], index: usize) -> bool {
     let entry = &entries[index];
     let is_refused = |end: &Entry| end.is_reply && end.content.is_preparation;
     is_sync(entry)
@@ -285,7 +282,7 @@ pub(super) fn is_executed(entries: &[Entry], index: usize) -> bool {
 }
 
 /// Whether an entry is a request before whose reply its receiver syncs, or a host that it calls.
-pub(super) fn causes_sync(entries: &[Entry], index: usize) -> bool {
+pub(in crate::search) fn causes_sync(entries: &[Entry], index: usize) -> bool {
     let request = &entries[index];
     let is_caused = |it: &Entry| it.connection == request.connection || it.src == request.dest;
     !is_sync(request) && exchange(entries, index).iter().any(|it| is_sync(it) && is_caused(it))
@@ -310,7 +307,7 @@ fn exchange(entries: &[Entry], index: usize) -> &[Entry] {
 impl Point {
     /// The point with the hosts and the occurrences that it has in another run. If that has
     /// `cases`, only the point's own one counts.
-    pub(super) fn counterpart(
+    pub(in crate::search) fn counterpart(
         &self,
         hosts: &[PlannedHost],
         entries: &[Entry],
@@ -340,13 +337,9 @@ impl Point {
 }
 
 /// Whether `other` is between the same roles, and begins with the same words.
-pub(super) fn covers(hosts: &[PlannedHost], point: &Point, other: &Point) -> bool {
+pub(in crate::search) fn covers(hosts: &[PlannedHost], point: &Point, other: &Point) -> bool {
     let key = |it: &Point| (it.kind, role(hosts, &it.src), role(hosts, &it.dest));
     key(point) == key(other) && name::begins_with(&other.words, &point.words)
-}
-
-pub(crate) fn role<'a>(hosts: &'a [PlannedHost], name: &NodeId) -> &'a str {
-    hosts.iter().find(|host| host.name == *name).map_or("", |host| &host.role)
 }
 
 #[cfg(test)]

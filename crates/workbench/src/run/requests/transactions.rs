@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::run::requests::name;
+use super::name;
 
 /// No name has this, so it separates the writes of a transaction.
-pub(super) const SEPARATOR: &str = "; ";
+pub(crate) const SEPARATOR: &str = "; ";
 /// Later statements of a transaction are ignored.
 const MAX_STATEMENTS: usize = 32;
 const BEGINNINGS: [&str; 3] = ["BEGIN", "MULTI", "START TRANSACTION"];
@@ -29,7 +29,7 @@ const CONTROLS: [&str; 12] = [
 
 /// The transaction in progress on each connection.
 #[derive(Default)]
-pub(in crate::search) struct Transactions(BTreeMap<Option<u64>, Transaction>);
+pub(crate) struct Transactions(BTreeMap<Option<u64>, Transaction>);
 
 /// The distinct names of its requests, in order.
 #[derive(Default)]
@@ -43,7 +43,7 @@ struct Transaction {
 impl Transactions {
     /// Reads the name of the next executed request, and whether its receiver has synced it. For a
     /// commit, returns the writes of its transaction, or its queries if it has no other statement.
-    pub(in crate::search) fn observe(
+    pub(crate) fn observe(
         &mut self,
         connection: Option<u64>,
         name: &str,
@@ -88,7 +88,7 @@ impl Transaction {
 }
 
 /// Whether a request with this name ends a transaction, and so does not say what it writes.
-pub(in crate::search) fn is_commit(name: &str) -> bool {
+pub(crate) fn is_commit(name: &str) -> bool {
     ["COMMIT", "END", "EXEC"].iter().any(|it| begins_with(name, it))
 }
 

@@ -5,11 +5,10 @@ use std::time::Duration;
 use glomers_check::Validity;
 
 use crate::executor::{ExecuteError, Executor, Job};
-use crate::plan::{ClusterFile, Plan};
+use crate::plan::Plan;
+use crate::plan::service::PROBE_SEED;
 use crate::run::CheckedPlan;
 use crate::search::judge::Run;
-use crate::search::sweep::limits::Limits;
-use crate::search::trial::PROBE_SEED;
 use crate::workloads;
 
 /// The length of the test is rounded up to a multiple of this.
@@ -61,17 +60,4 @@ pub fn baseline(
         // The second execution had no time to start.
         plan.time_limit = length;
     }
-}
-
-/// Makes the faults last for a whole execution of a test with this length.
-pub fn fit_to_test(plan: &mut Plan, length: Duration, limits: &Limits) {
-    if limits.fixes_length {
-        return;
-    }
-    // A test that doesn't retry may never succeed under faults, so it first gets time without them.
-    if !limits.fixes_delay && plan.cluster.as_ref().is_some_and(ClusterFile::repeats_failing_test) {
-        // A sweep may double the latency.
-        plan.nemesis_delay = 2 * length;
-    }
-    plan.time_limit = plan.nemesis_delay + plan.time_limit.max(length);
 }

@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 
 use glomers_protocol::NodeId;
 
+use super::points::causes_sync;
 use crate::plan::PlannedHost;
 use crate::plan::cluster_file::TEST;
 use crate::plan::service::{Point, PointKind};
+use crate::run::requests::bypass::bypassed_stores;
+use crate::run::requests::transactions::is_commit;
 use crate::run::requests::{Entry, Exchange, name};
 use crate::run::test_host::CaseRun;
-use crate::search::bypass::bypassed_stores;
-use crate::search::points::{causes_sync, is_commit};
 
 /// The commands of Redis and SQL that delete the data of all clients. They need not cause a sync,
 /// and a suite may send them only once, so the traffic has no other sign of them.
@@ -19,7 +20,7 @@ const WIPES: [&str; 4] = ["DROP", "FLUSHALL", "FLUSHDB", "TRUNCATE"];
 
 /// The requests with which a suite resets data that all its executions share. They have the same
 /// values with every seed, so they don't name a schema or a key that belongs to one execution.
-pub(super) struct Flushes<'a> {
+pub(in crate::search) struct Flushes<'a> {
     /// One of [`WIPES`], from the test or on its behalf.
     wipes: Vec<&'a Entry>,
     /// The write to a store with which every case begins, and the one with which every case ends.
@@ -28,7 +29,11 @@ pub(super) struct Flushes<'a> {
 
 impl<'a> Flushes<'a> {
     /// `entries` and `cases` are those of one run without faults.
-    pub(super) fn find(entries: &'a [Entry], cases: &[CaseRun], with_other_seed: &[Entry]) -> Self {
+    pub(in crate::search) fn find(
+        entries: &'a [Entry],
+        cases: &[CaseRun],
+        with_other_seed: &[Entry],
+    ) -> Self {
         let fixed = BTreeSet::from_iter(with_other_seed.iter().map(|it| it.content.fingerprint));
         let is_fixed = |entry: &&Entry| fixed.contains(&entry.content.fingerprint);
         let wipes = entries.iter().filter(|it| is_request(it) && is_wipe(&it.name));
@@ -40,7 +45,7 @@ impl<'a> Flushes<'a> {
 
     /// Why executions can't overlap. A request that may have another purpose counts only if the
     /// test `has_clashed` with itself.
-    pub(super) fn prevent_overlap(&self, has_clashed: bool) -> Option<String> {
+    pub(in crate::search) fn prevent_overlap(&self, has_clashed: bool) -> Option<String> {
         let certain = self.wipes.iter().filter(|it| is_test(&it.src));
         let likely = self.wipes.iter().chain(&self.hooks).filter(|_| has_clashed);
         let Entry { dest, name, .. } = certain.chain(likely).next()?;
@@ -48,7 +53,7 @@ impl<'a> Flushes<'a> {
     }
 
     /// Removes the test's wipes. A hook may be the code under test, so it stays, as routine.
-    pub(super) fn demote(&self, points: &mut Vec<Point>) {
+    pub(in crate::search) fn demote(&self, points: &mut Vec<Point>) {
         points.retain(|point| !(is_test(&point.src) && is_wipe(&point.words)));
         for point in points.iter_mut().filter(|point| is_test(&point.src)) {
             point.context.is_routine |= self.hooks.iter().any(|it| it.has_name(&point.words));
@@ -57,7 +62,7 @@ impl<'a> Flushes<'a> {
 }
 
 /// Removes the test's requests to the stores of an application.
-pub(super) fn remove_bypasses(
+pub(in crate::search) fn remove_bypasses(
     hosts: &[PlannedHost],
     baseline: &[Exchange],
     points: &mut Vec<Point>,
