@@ -48,8 +48,11 @@ impl Cluster {
     pub(super) fn remember_process(&mut self, world: &World, node: usize) {
         self.hosts[node].switches_before_kill = Some(self.switches_of(world, node));
         self.hosts[node].has_synced |= self.has_synced(world, node);
-        self.hosts[node].has_written |=
-            self.file_changes(world, node) > self.hosts[node].startup_file_changes;
+        // A restart changes other files than the first start, so its changes prove nothing.
+        if self.hosts[node].starts == 1 {
+            self.hosts[node].has_written =
+                self.file_changes(world, node) > self.hosts[node].startup_file_changes;
+        }
         if let Some(process) = self.running_host(world, node).filter(|_| !self.hosts[node].has_read)
         {
             let files = world.files_read(process);

@@ -113,7 +113,7 @@ pub(super) struct Host {
     pub(super) has_synced: bool,
     /// Whether an earlier process has read or mapped a file in its directory.
     pub(super) has_read: bool,
-    /// Whether an earlier process has changed its files more often than `startup_file_changes`.
+    /// Whether its first process has changed its files more often than `startup_file_changes`.
     pub(super) has_written: bool,
     /// How often it had changed its files before the first operation.
     pub(super) startup_file_changes: u64,
