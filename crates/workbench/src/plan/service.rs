@@ -12,6 +12,9 @@ use super::PlannedHost;
 pub(crate) const PROBE_SEED: u64 = 0;
 /// How long a planned fault keeps a host down, unless it is an outage.
 pub(crate) const DOWNTIME: Duration = Duration::from_secs(1);
+/// A service gets this long to repair its data. Reconcilers and the visibility timeouts of queues
+/// commonly take up to a minute and a half.
+pub(crate) const REPAIR_TIME: Duration = Duration::from_secs(120);
 
 /// What the seeds of a sweep are planned from.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -7,7 +7,7 @@ use glomers_protocol::NodeId;
 
 use super::baseline::ProbeError;
 use crate::executor::{ExecuteError, Executor};
-use crate::plan::service::PointKind;
+use crate::plan::service::{PointKind, REPAIR_TIME};
 use crate::plan::{Plan, PlannedHost};
 use crate::run::CheckedPlan;
 use crate::run::account::{Account, Snapshot, StateError};
@@ -39,19 +39,22 @@ pub(in crate::search) fn examine(
     baseline: &Account,
     executor: &Executor<'_>,
 ) -> Result<Visibility, ProbeError> {
-    let snapshots =
-        if probe.reads_state() { sample(probe, baseline, executor)? } else { Vec::new() };
-    let mut visibility = Visibility { is_constant: probe.reads_state(), ..Visibility::default() };
+    let mut snapshots = Vec::new();
+    if probe.reads_state() {
+        snapshots = sample(probe, baseline, executor)?;
+    }
+
+    // A timer or a queue may write long after the test has ended.
     let hosts = probe.hosts();
+    if hosts.iter().any(|host| host.has_state && !has_changed(host, &snapshots)) {
+        snapshots.extend(read(probe, &[end_of_execution(baseline) + REPAIR_TIME], executor)?);
+    }
+
+    let mut visibility = Visibility { is_constant: probe.reads_state(), ..Visibility::default() };
     for replicas in hosts.chunk_by(|one, next| one.role == next.role) {
         let role = &replicas[0].role;
-        let has_changed = replicas.iter().any(|host| {
-            let mut own =
-                snapshots.iter().filter(|it| it.host == host.name).flat_map(|it| &it.lines);
-            own.next().is_some_and(|first| own.any(|later| later != first))
-        });
         let mut syncs = baseline.requests.iter().filter(|entry| entry.kind == PointKind::Sync);
-        if has_changed {
+        if replicas.iter().any(|host| has_changed(host, &snapshots)) {
             visibility.is_constant = false;
         } else if replicas[0].has_state {
             visibility.blind_spots.push(format!(
@@ -65,6 +68,15 @@ pub(in crate::search) fn examine(
     Ok(visibility)
 }
 
+fn has_changed(host: &PlannedHost, snapshots: &[Snapshot]) -> bool {
+    let mut own = snapshots.iter().filter(|it| it.host == host.name).flat_map(|it| &it.lines);
+    own.next().is_some_and(|first| own.any(|later| later != first))
+}
+
+fn end_of_execution(baseline: &Account) -> Duration {
+    baseline.test.cases_of(0).iter().map(|case| case.period.end).max().unwrap_or_default()
+}
+
 /// Reads the data before, during and after an execution. The last reading must succeed, since no
 /// transaction can be in its way then.
 fn sample(
@@ -72,8 +84,7 @@ fn sample(
     baseline: &Account,
     executor: &Executor<'_>,
 ) -> Result<Vec<Snapshot>, ProbeError> {
-    let first_execution = baseline.test.cases_of(0).iter().map(|case| case.period.end).max();
-    let end = first_execution.unwrap_or_default() + probe.recovery.max(MIN_WAIT);
+    let end = end_of_execution(baseline) + probe.recovery.max(MIN_WAIT);
     let hosts = probe.hosts();
     let is_store = |name: &NodeId| hosts.iter().any(|host| host.name == *name && host.has_state);
     let exchanges = baseline.exchanges.iter().filter(|it| is_store(&it.request.dest));
@@ -84,9 +95,7 @@ fn sample(
     let during = replies.iter().copied().step_by(1 + replies.len() / SAMPLES);
     let times = Vec::from_iter([Duration::ZERO, end].into_iter().chain(during));
 
-    let plan =
-        CheckedPlan::new(with_readings(probe.clone(), &times)).map_err(ExecuteError::from)?;
-    let snapshots = Run::execute(plan, executor)?.conclusion.facts.account.snapshots;
+    let snapshots = read(probe, &times, executor)?;
     for Snapshot { host, at, lines, .. } in &snapshots {
         if let Err(error) = lines
             && (*at == end || *error == StateError::TooLarge)
@@ -95,4 +104,13 @@ fn sample(
         }
     }
     Ok(snapshots)
+}
+
+fn read(
+    probe: &Plan,
+    times: &[Duration],
+    executor: &Executor<'_>,
+) -> Result<Vec<Snapshot>, ExecuteError> {
+    let plan = CheckedPlan::new(with_readings(probe.clone(), times))?;
+    Ok(Run::execute(plan, executor)?.conclusion.facts.account.snapshots)
 }

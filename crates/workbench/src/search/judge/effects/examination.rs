@@ -20,15 +20,13 @@ use super::readings::{self, Cut, Wait};
 use super::{Anomaly, Examined, FaultedRun, Stop};
 use crate::plan::Plan;
 use crate::plan::cases::{DataCheck, Deviation, Difference, Flaw, Gap};
+use crate::plan::service::REPAIR_TIME;
 use crate::run::account::Account;
 use crate::run::requests::bypass::bypassed_stores;
 use crate::search::judge::baselines::{Baselines, FixedParts, observing, without_fault};
 use crate::search::judge::runs::{Abort, Runs};
 
-/// A service gets this long to repair its data. Reconcilers and the visibility timeouts of queues
-/// commonly take up to a minute and a half.
-const REPAIR_TIME: Duration = Duration::from_secs(120);
-/// A difference that remains gets this long in all. A queue may have to expire a lease, find the
+/// A difference that outlasts `REPAIR_TIME` gets this long in all. A queue may have to expire a lease, find the
 /// job and back off before it retries.
 const LATE_REPAIR_TIME: Duration = Duration::from_secs(290);
 /// Work in the background is traced to one of this many earlier requests.
