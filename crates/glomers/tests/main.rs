@@ -31,6 +31,7 @@ mod node_replay;
 mod operator_commands;
 mod ordinary_programs;
 mod other_languages;
+mod own_stores;
 mod own_workloads;
 mod planned_faults;
 mod projects;

@@ -57,9 +57,17 @@ pub(in crate::search) fn trials(
                 is_possible && !is_second,
             )
         };
+        let is_write = survey.is_write(point);
+        // An application that stores its own data sends no request at which to kill it.
+        let is_own_store =
+            is_own && is_write && point.causes_sync && is_to_application(survey, point);
+        let kill = match is_own_store {
+            true => (Action::KillReceiver, may_lose && point.is_answered && dest.accepts("kill")),
+            false => (Action::KillSender, !is_sync && may_kill),
+        };
         let actions = [
             (Action::LoseReply, may_lose && point.is_answered),
-            (Action::KillSender, !is_sync && may_kill),
+            kill,
             (Action::LoseRequest, may_lose),
             (Action::LateReply, point.is_answered && src.accepts("slow") && dest.accepts("slow")),
             // All kills of a run have the same effect on disks.
@@ -77,7 +85,6 @@ pub(in crate::search) fn trials(
         let penalties = [(!point.causes_sync, 5), (is_routine, 10), (is_second, 10)];
         let penalties = penalties.map(|(applies, penalty)| if applies { penalty } else { 0 });
         let penalty = repetition + penalties.iter().sum::<usize>();
-        let is_write = survey.is_write(point);
         // If the sender ignores the error of such a read, it may write the wrong value.
         let may_feed_write = repetition == 0
             && !(is_sync || is_routine || is_second)
@@ -159,10 +166,13 @@ fn loses_retries(survey: &Survey, point: &Point) -> bool {
         return false;
     }
     // A test retries its requests to the application in order to reach its assertions.
-    let is_to_application = name::is_route(&point.words) || !survey.stores.contains(&point.dest);
     // A library may redo background work after the case's sleep has ended. No experiment tells that
     // from lost work, since holding the test also holds the library.
-    point.src.as_str() != TEST || !(is_to_application || point.context.has_sleep)
+    point.src.as_str() != TEST || !(is_to_application(survey, point) || point.context.has_sleep)
+}
+
+fn is_to_application(survey: &Survey, point: &Point) -> bool {
+    name::is_route(&point.words) || !survey.stores.contains(&point.dest)
 }
 
 #[cfg(test)]

@@ -61,6 +61,8 @@ pub(in crate::search) enum Pass {
 pub(in crate::search) enum Action {
     KillSender,
     LoseReply,
+    /// The reply is lost, because the application that has sent it is killed.
+    KillReceiver,
     CutPower,
     LoseRequest,
     LateReply,
@@ -288,6 +290,7 @@ impl Trial {
             (
                 _,
                 Action::LoseReply
+                | Action::KillReceiver
                 | Action::LateReply
                 | Action::CutPower
                 | Action::KillWaiting { is_after_reply: true, .. },
@@ -339,6 +342,9 @@ impl Trial {
             | (Action::KillWaiting { host, .. }, _) => {
                 format!("{start} for {downtime} kill {host}\n")
             }
+            (Action::KillReceiver, Some(Point { dest, .. })) => {
+                format!("{start} reset this connection\n{start} for {downtime} kill {dest}\n")
+            }
             (Action::Deploy, Some(Point { kind, src, dest, .. })) => {
                 let host = if *kind == PointKind::Sync { dest } else { src };
                 format!("{start} for {} deploy {host}\n", Span(GRACE_PERIOD))
@@ -381,6 +387,7 @@ impl fmt::Display for Action {
         match self {
             Self::KillSender => formatter.write_str("killed sender"),
             Self::LoseReply => formatter.write_str("lost reply"),
+            Self::KillReceiver => formatter.write_str("killed receiver"),
             Self::CutPower => formatter.write_str("power failure"),
             Self::LoseRequest => formatter.write_str("lost request"),
             Self::LateReply => formatter.write_str("late reply"),

@@ -149,7 +149,13 @@ impl<'a> PlanCoverage<'a> {
             *counts.entry(*gap).or_default() += 1;
         }
         let gaps = counts.into_iter().map(|(gap, faults)| gap.sentence(&count(faults, "fault")));
-        self.blind_spots.iter().cloned().chain(gaps).collect()
+        let mut sentences = Vec::from_iter(self.blind_spots.iter().cloned().chain(gaps));
+        if self.random_seeds > 0 && self.compared() > Some(0) {
+            let seeds = count(self.random_seeds, "random seed");
+            sentences
+                .push(format!("the data of {seeds}: it is read only after a failed assertion"));
+        }
+        sentences
     }
 
     /// The tables and fields that have differed after a fault without counting, with the reasons.
