@@ -225,6 +225,10 @@ impl SeedResult {
         self.service.as_ref()?.trial.as_ref()
     }
 
+    fn has_compared_data(&self) -> bool {
+        self.trial().and_then(|trial| trial.data.as_ref()).is_some_and(|data| data.is_compared)
+    }
+
     /// Its cases, without the wrong ones of an unknown seed. A limit of virtual time may have
     /// caused those.
     fn proven_cases(&self) -> impl Iterator<Item = &CaseResult> {

@@ -129,7 +129,7 @@ impl Gap {
             Self::NoOperation => ("the data", "the test had sent no request yet, or never ended"),
             Self::Fixture => ("the data", "the fault met the test's own request to a store"),
             Self::TestWentOn => {
-                ("the data", "the test got no reply from its own host, and went on")
+                ("the data", "the test got no reply from its own host, so it can't be held")
             }
             Self::OtherWork => ("the data", "the test sent other writes while it retried"),
             Self::Forgetful => ("a store's data", "it restarted, and is volatile or has no files"),

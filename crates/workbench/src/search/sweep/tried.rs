@@ -47,7 +47,7 @@ pub(super) struct PlanSize {
     pub(super) seeds: u64,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct TrialResult {
     pub(super) index: usize,
     pub(super) fault: String,

@@ -91,7 +91,8 @@ fn occurrences(results: &[SeedResult]) -> Vec<Occurrence<'_>> {
     failures.iter().map(occurrence).collect()
 }
 
-/// A failure without a cause gets the one that another seed has found for its case and message.
+/// A failure without a cause gets the one that another seed has found for its case and message,
+/// unless that is an effect which its own data does not have.
 fn identities(all: &[Occurrence<'_>]) -> Vec<Identity> {
     let own = |it: &Occurrence<'_>| Identity::of(it.result, it.template.clone());
     let mut causes = BTreeMap::new();
@@ -99,6 +100,7 @@ fn identities(all: &[Occurrence<'_>]) -> Vec<Identity> {
         causes.entry((&traced.result.case, &traced.template)).or_insert(traced);
     }
     let identity = |it: &Occurrence<'_>| match causes.get(&(&it.result.case, &it.template)) {
+        Some(traced) if traced.result.effect().is_some() && it.seed.has_compared_data() => own(it),
         Some(traced) if it.result.cause.is_none() => own(traced),
         _ => own(it),
     };

@@ -1,9 +1,11 @@
 use super::*;
+use crate::plan::cases::DataCheck;
 use crate::plan::cases::samples::{after_request, failure, half_done};
 use crate::search::sweep::Verdict;
 use crate::search::sweep::acceptance::Acceptance;
 use crate::search::sweep::problems::Problem;
 use crate::search::sweep::tests::result;
+use crate::search::sweep::tried::{ServiceResult, TrialResult};
 
 fn seeds<const N: usize>(cases: [Vec<CaseResult>; N]) -> Vec<SeedResult> {
     let seed = |(number, cases)| SeedResult { cases, ..result(number, 1, Some("test-failed")) };
@@ -46,6 +48,18 @@ fn an_effect_is_one_row_across_cases_and_messages() {
       message    got 90
       why        Without `allow-failure`, each execution must pass.
     ");
+}
+
+#[test]
+fn a_seed_whose_data_is_right_does_not_join_an_effect() {
+    let mut results =
+        seeds([vec![half_done("pay", "got 90", &["credit"])], vec![failure("pay", "got 90")]]);
+    assert_eq!(grouped(&results), [[0, 1]]);
+
+    let data = Some(DataCheck { is_compared: true, ..DataCheck::default() });
+    let trial = Some(TrialResult { data, ..TrialResult::default() });
+    results[1].service = Some(ServiceResult { trial, ..ServiceResult::default() });
+    assert_eq!(Vec::from_iter(of(&results).into_iter().map(|row| row.seeds)), [[0], [1]]);
 }
 
 #[test]
