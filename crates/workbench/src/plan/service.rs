@@ -106,6 +106,9 @@ pub(crate) struct Context {
     pub(crate) after: Option<String>,
     /// The test's request that the sender is answering, if all occurrences have the same one.
     pub(crate) within: Option<String>,
+    /// Whether the sender is answering any request of the test, in any occurrence.
+    #[serde(default)]
+    pub(crate) is_serving: bool,
     /// The index of an occurrence that causes a sync.
     pub(crate) writing_occurrence: Option<usize>,
     /// Whether it belongs to a handshake, or to a fixture that all cases have.

@@ -7,7 +7,7 @@ use glomers_protocol::NodeId;
 
 use super::trial::{Action, ERRORS_OF_LEAK, Pass, Trial};
 use crate::plan::cluster_file::TEST;
-use crate::plan::service::{Context, Point, PointKind, Survey};
+use crate::plan::service::{Point, PointKind, Survey};
 use crate::plan::{Plan, PlannedHost};
 use crate::run::requests::transactions::{SEPARATOR, is_commit};
 use crate::run::requests::{MIN_WAIT, name};
@@ -21,6 +21,24 @@ const APPENDS: [&str; 4] = ["INSERT", "LPUSH", "RPUSH", "XADD"];
 /// A script has a line for each loss, so only this many kinds of requests are lost repeatedly.
 const MAX_REPEATED_REQUESTS: usize = 24;
 
+/// Other cases may assert what the first one does not, so they get this many of its faults too.
+const FAULTS_OF_REPETITION: usize = 3;
+
+/// What the other points of a survey say about each one.
+struct Ranking<'a> {
+    survey: &'a Survey,
+    /// The senders of writes, each with the test's request that it is answering.
+    writing_work: BTreeSet<(&'a NodeId, &'a Option<String>)>,
+    /// The hosts that the test calls.
+    entrances: BTreeSet<&'a NodeId>,
+    has_remote_application: bool,
+    has_embedded_application: bool,
+    /// Whether the test ends at its first failed request, and no check follows.
+    is_fragile: bool,
+    /// The writes that have their first fault.
+    covered: BTreeSet<String>,
+}
+
 /// Writes come first, and routine requests last. The first fault of a write is its lost reply,
 /// which needs no restart.
 pub(in crate::search) fn trials(
@@ -29,98 +47,147 @@ pub(in crate::search) fn trials(
     may_lose_power: impl Fn(&PlannedHost) -> bool,
 ) -> Vec<Trial> {
     let hosts = plan.hosts();
-    let requests = || survey.points.iter().filter(|it| it.kind != PointKind::Sync);
-    let calls =
-        |src: &NodeId, dest: &NodeId| requests().any(|it| (&it.src, &it.dest) == (src, dest));
-    let test = NodeId::from(TEST);
-    let has_application = requests().any(|it| it.src != test);
     let is_fragile = plan.test_rules.habits.is_fragile && !plan.test_options().has_check;
-    let (mut ranked, mut writes) = (Vec::new(), BTreeSet::new());
-    let all_writes = survey.points.iter().filter(|point| survey.is_write(point));
-    let writing_work = BTreeSet::from_iter(all_writes.map(work_of));
+    let mut ranking = Ranking::new(survey, is_fragile);
+    let mut ranked = Vec::new();
     for point in &survey.points {
         let find = |name: &NodeId| hosts.iter().find(|host| host.name == *name);
         let Some((src, dest)) = find(&point.src).zip(find(&point.dest)) else { continue };
-        let (is_sync, is_second) = (point.kind == PointKind::Sync, point.after_kill_of.is_some());
-        let may_lose = match point.kind {
-            PointKind::Request => src.accepts("reset") || dest.accepts("reset"),
-            PointKind::Datagram => src.accepts("partition") && dest.accepts("partition"),
-            PointKind::Sync => false,
-        };
-        let Context { silences, repetition, is_routine, .. } = point.context;
-        let (may_kill, is_own) = (src.accepts("kill"), src.kind.is_driver());
-        let kill_waiting = |host: &PlannedHost, is_after_reply| {
-            let is_possible =
-                host.accepts("kill") && silences[usize::from(is_after_reply)] >= MIN_WAIT;
-            (
-                Action::KillWaiting { host: host.name.clone(), is_after_reply },
-                is_possible && !is_second,
-            )
-        };
-        let is_write = survey.is_write(point);
-        // An application that stores its own data sends no request at which to kill it.
-        let is_own_store =
-            is_own && is_write && point.causes_sync && is_to_application(survey, point);
-        let kill = match is_own_store {
-            true => (Action::KillReceiver, may_lose && point.is_answered && dest.accepts("kill")),
-            false => (Action::KillSender, !is_sync && may_kill),
-        };
-        let actions = [
-            (Action::LoseReply, may_lose && point.is_answered),
-            kill,
-            (Action::LoseRequest, may_lose),
-            (Action::LateReply, point.is_answered && src.accepts("slow") && dest.accepts("slow")),
-            // All kills of a run have the same effect on disks.
-            (
-                Action::CutPower,
-                may_lose_power(dest) && !is_second && (is_sync || point.is_answered),
-            ),
-            kill_waiting(if is_own { dest } else { src }, true),
-            kill_waiting(dest, false),
-            (
-                Action::Deploy,
-                !is_second && if is_sync { is_own && dest.accepts("kill") } else { may_kill },
-            ),
-        ];
-        let penalties = [(!point.causes_sync, 5), (is_routine, 10), (is_second, 10)];
-        let penalties = penalties.map(|(applies, penalty)| if applies { penalty } else { 0 });
-        let penalty = repetition + penalties.iter().sum::<usize>();
-        // If the sender ignores the error of such a read, it may write the wrong value.
-        let may_feed_write = repetition == 0
-            && !(is_sync || is_routine || is_second)
-            && writing_work.contains(&work_of(point));
-        // Other cases may assert what the first one does not, so they get the likeliest faults too.
-        let count = if repetition == 0 { actions.len() } else { 3 };
-        for (rank, (action, is_possible)) in actions.into_iter().enumerate().take(count) {
-            if !is_possible {
-                continue;
+        let actions = actions(survey, point, [src, dest], may_lose_power(dest));
+        let count = if point.context.repetition == 0 { RANKS.len() } else { FAULTS_OF_REPETITION };
+
+        for (rank, (action, is_possible)) in RANKS.into_iter().zip(actions).take(count) {
+            if is_possible {
+                let trial = ranking.trial(point, action);
+                ranked.push(((trial.pass, rank + ranking.penalty(point, &trial)), trial));
             }
-            // A test that does not retry ends at once if its own request to the application fails.
-            let ends_test = match action {
-                Action::KillSender | Action::Deploy => calls(&test, &point.src),
-                _ => is_own && has_application,
-            };
-            let penalty = penalty + if ends_test && is_fragile { 8 } else { 0 };
-            let loses_retries = action == Action::LoseRequest && loses_retries(survey, point);
-            let pass = if is_write && writes.insert(point.to_string()) {
-                Pass::First
-            } else if is_write || is_sync || point.causes_sync && !is_second {
-                Pass::Likely
-            } else if may_feed_write && action == Action::LoseRequest {
-                Pass::Likely
-            } else {
-                Pass::Rest
-            };
-            let penalty = penalty + usize::from(pass == Pass::First && !is_append(point));
-            let trial = Trial::new(action, Some(point), survey.duration);
-            ranked.push(((pass, RANKS[rank] + penalty), Trial { loses_retries, pass, ..trial }));
         }
     }
     ranked.compact_sort_by_key(|(rank, _)| *rank);
     ranked.into_iter().map(|(_, trial)| trial).chain(repeated_losses(plan, survey)).collect()
 }
 
-/// The sender of a request, and the test's request that it is answering.
+/// The faults at a point in the order of [`RANKS`], each with whether its hosts allow it.
+fn actions(
+    survey: &Survey,
+    point: &Point,
+    [src, dest]: [&PlannedHost; 2],
+    may_lose_power: bool,
+) -> [(Action, bool); RANKS.len()] {
+    let is_sync = point.kind == PointKind::Sync;
+    let is_second = point.after_kill_of.is_some();
+    let is_own = src.kind.is_driver();
+    let may_kill = src.accepts("kill");
+    let may_lose = match point.kind {
+        PointKind::Request => src.accepts("reset") || dest.accepts("reset"),
+        PointKind::Datagram => src.accepts("partition") && dest.accepts("partition"),
+        PointKind::Sync => false,
+    };
+
+    // An application that stores its own data sends no request at which to kill it.
+    let is_own_store =
+        is_own && point.causes_sync && survey.is_write(point) && is_to_application(survey, point);
+    let kill = match is_own_store {
+        true => (Action::KillReceiver, may_lose && point.is_answered && dest.accepts("kill")),
+        false => (Action::KillSender, !is_sync && may_kill),
+    };
+    let kill_waiting = |host: &PlannedHost, is_after_reply| {
+        let is_waiting = point.context.silences[usize::from(is_after_reply)] >= MIN_WAIT;
+        let action = Action::KillWaiting { host: host.name.clone(), is_after_reply };
+        (action, is_waiting && host.accepts("kill") && !is_second)
+    };
+    let may_deploy = if is_sync { is_own && dest.accepts("kill") } else { may_kill };
+
+    [
+        (Action::LoseReply, may_lose && point.is_answered),
+        kill,
+        (Action::LoseRequest, may_lose),
+        (Action::LateReply, point.is_answered && src.accepts("slow") && dest.accepts("slow")),
+        // All kills of a run have the same effect on disks.
+        (Action::CutPower, may_lose_power && !is_second && (is_sync || point.is_answered)),
+        kill_waiting(if is_own { dest } else { src }, true),
+        kill_waiting(dest, false),
+        (Action::Deploy, may_deploy && !is_second),
+    ]
+}
+
+impl<'a> Ranking<'a> {
+    fn new(survey: &'a Survey, is_fragile: bool) -> Self {
+        let requests = survey.points.iter().filter(|point| point.kind != PointKind::Sync);
+        let (own, others): (Vec<_>, Vec<_>) = requests.partition(|point| is_of_test(point));
+        let writes = survey.points.iter().filter(|point| survey.is_write(point));
+        Self {
+            survey,
+            writing_work: writes.map(work_of).collect(),
+            entrances: own.iter().map(|point| &point.dest).collect(),
+            has_remote_application: !others.is_empty(),
+            has_embedded_application: own.iter().any(|point| point.context.is_serving),
+            is_fragile,
+            covered: BTreeSet::new(),
+        }
+    }
+
+    fn trial(&mut self, point: &Point, action: Action) -> Trial {
+        let is_lost_request = action == Action::LoseRequest;
+        let mut trial = Trial::new(action, Some(point), self.survey.duration);
+        trial.loses_retries = is_lost_request && loses_retries(self.survey, point);
+
+        let is_write = self.survey.is_write(point);
+        let is_first = is_write && self.covered.insert(point.to_string());
+        let leads_to_write = point.causes_sync && point.after_kill_of.is_none();
+        if self.may_be_fixture(point) {
+            trial.pass = if is_first { Pass::Likely } else { Pass::Rest };
+        } else if is_first {
+            trial.pass = Pass::First;
+        } else if is_write || leads_to_write || point.kind == PointKind::Sync {
+            trial.pass = Pass::Likely;
+        } else if is_lost_request && self.may_feed_write(point) {
+            // Its other faults meet another occurrence, whose request may take another path.
+            (trial.pass, trial.occurrence) = (Pass::Likely, 0);
+        }
+        trial
+    }
+
+    /// Orders the trials of one pass.
+    fn penalty(&self, point: &Point, trial: &Trial) -> usize {
+        let ends_test = match trial.action {
+            Action::KillSender | Action::Deploy => self.entrances.contains(&point.src),
+            _ => is_of_test(point) && self.has_remote_application,
+        };
+        let penalties = [
+            (trial.pass == Pass::First && !is_append(point), 1),
+            (!point.causes_sync, 5),
+            (ends_test && self.is_fragile, 8),
+            (point.context.is_routine, 10),
+            (point.after_kill_of.is_some(), 10),
+            (self.may_be_fixture(point), 10),
+        ];
+        let applicable = penalties.into_iter().filter(|(applies, _)| *applies);
+        point.context.repetition + applicable.map(|(_, penalty)| penalty).sum::<usize>()
+    }
+
+    /// An application in the test shares its host with migrations and fixtures. What it sends while
+    /// it answers no request is usually theirs, but may be the work of a background thread.
+    fn may_be_fixture(&self, point: &Point) -> bool {
+        self.has_embedded_application
+            && is_of_test(point)
+            && point.dest != point.src
+            && !point.context.is_serving
+    }
+
+    /// If the sender ignores the error of such a read, it may write the wrong value.
+    fn may_feed_write(&self, point: &Point) -> bool {
+        point.context.repetition == 0
+            && !point.context.is_routine
+            && point.after_kill_of.is_none()
+            && self.writing_work.contains(&work_of(point))
+    }
+}
+
+fn is_of_test(point: &Point) -> bool {
+    point.src.as_str() == TEST
+}
+
 fn work_of(point: &Point) -> (&NodeId, &Option<String>) {
     (&point.src, &point.context.within)
 }
@@ -168,7 +235,7 @@ fn loses_retries(survey: &Survey, point: &Point) -> bool {
     // A test retries its requests to the application in order to reach its assertions.
     // A library may redo background work after the case's sleep has ended. No experiment tells that
     // from lost work, since holding the test also holds the library.
-    point.src.as_str() != TEST || !(is_to_application(survey, point) || point.context.has_sleep)
+    !is_of_test(point) || !(is_to_application(survey, point) || point.context.has_sleep)
 }
 
 fn is_to_application(survey: &Survey, point: &Point) -> bool {
@@ -176,33 +243,4 @@ fn is_to_application(survey: &Survey, point: &Point) -> bool {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_the_retries_of_the_code_under_test_are_lost() {
-        for (src, words, has_sleep, expected) in [
-            ("api", "POST /charges", true, true),
-            ("api", "commit", false, false),
-            (TEST, "POST /orders", false, false),
-            (TEST, "SADD jobs", false, true),
-            (TEST, "SADD jobs", true, false),
-        ] {
-            let point = Point {
-                kind: PointKind::Request,
-                src: src.into(),
-                dest: "server".into(),
-                words: words.to_owned(),
-                occurrences: Vec::new(),
-                is_answered: true,
-                causes_sync: true,
-                after_kill_of: None,
-                context: Context { has_sleep, ..Context::default() },
-            };
-            let survey = Survey { stores: [point.dest.clone()].into(), ..Survey::default() };
-            assert_eq!(loses_retries(&survey, &point), expected, "{point}");
-            let is_to_application = src == TEST;
-            assert!(!(is_to_application && loses_retries(&Survey::default(), &point)), "{point}");
-        }
-    }
-}
+mod tests;

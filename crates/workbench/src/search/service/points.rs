@@ -188,6 +188,7 @@ impl Group {
         self.indices.push(index);
         self.last_position = self.last_position.max(position);
         self.context.within.take_if(|known| Some(known.as_str()) != within);
+        self.context.is_serving |= within.is_some();
     }
 
     /// Some of its entries, each with the count of its trigger and its index. If any causes a sync,

@@ -198,7 +198,7 @@ fn index_of(seed: &Seed) -> Option<usize> {
 fn the_stated_number_of_seeds_runs_every_trial_once() {
     let mut indices = Vec::from_iter(planned(&suite(6)).iter().filter_map(index_of));
     indices.sort_unstable();
-    assert_eq!(indices, Vec::from_iter(0..12 * 4 + 2 + 10 + 3 + 6));
+    assert_eq!(indices, Vec::from_iter(0..12 * 4 + 6 + 2 + 10 + 3 + 6));
 }
 
 #[test]
