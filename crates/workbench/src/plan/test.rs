@@ -90,8 +90,9 @@ pub(crate) enum Hold {
     Frozen(Range<Duration>),
     /// Its host stands still, but its clocks keep running.
     Delayed(Range<Duration>),
-    /// From this time on, nothing arrives on the connections of its host to itself.
-    Unanswered(Duration),
+    /// From this time on, nothing arrives on the connections of its host to itself, except at the
+    /// ports of its mocks. If the test would stop waiting, its host is `frozen` before that.
+    Unanswered { at: Duration, mocks: Vec<u16>, frozen: Option<Range<Duration>> },
 }
 
 /// Which of the test's requests are lost. A series of losses ends with its execution.
@@ -141,6 +142,9 @@ impl Habits {
 impl Hold {
     /// When the host stands still, if it does.
     pub(crate) fn period(&self) -> Option<&Range<Duration>> {
-        if let Self::Frozen(period) | Self::Delayed(period) = self { Some(period) } else { None }
+        match self {
+            Self::Frozen(period) | Self::Delayed(period) => Some(period),
+            Self::Unanswered { frozen, .. } => frozen.as_ref(),
+        }
     }
 }

@@ -28,6 +28,8 @@ pub(crate) use self::decoder::{Content, Decoder};
 use self::decoder::{Decoded, Request};
 use self::framing::{RequestId, Step};
 pub(crate) use self::log::Exchange;
+#[cfg(test)]
+pub(crate) use self::log::Reply;
 pub(super) use self::log::RequestLog;
 pub(crate) use self::retries::{RETRY_WINDOW, Retries};
 pub(crate) use self::statement::StatementDigest;

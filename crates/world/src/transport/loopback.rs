@@ -30,17 +30,18 @@ impl Stack<'_> {
         self.transport.streams.insert(stream.connection.number, Box::new(stream));
     }
 
-    pub(crate) fn withhold_own_requests(&mut self, host: HostIndex) {
+    pub(crate) fn withhold_own_requests(&mut self, host: HostIndex, spared_ports: &[u16]) {
         if let Some(machine) = self.transport.machines.running(host) {
-            self.transport.machines[machine].withholds_own_requests = true;
+            self.transport.machines[machine].withholds_all_but = Some(spared_ports.to_vec());
         }
     }
 
     /// Whether the first segment of a direction must never arrive. Flow control still does.
     pub(super) fn is_withheld(&self, stream: &Stream, from: Side) -> bool {
         let end = stream.end(from);
+        let spared_ports = self.transport.machines[end.machine].withholds_all_but.as_ref();
         stream.connection.is_loopback()
-            && self.transport.machines[end.machine].withholds_own_requests
+            && spared_ports.is_some_and(|ports| !ports.contains(&stream.connection.port))
             && !matches!(end.outgoing.segments[0].payload, Payload::WindowUpdate(_))
     }
 

@@ -68,8 +68,8 @@ pub(super) struct Machine {
     pub(super) loses_power: bool,
     /// Whether it has lost power, and so answers nothing.
     pub(super) is_off: bool,
-    /// Whether nothing arrives from the initiators of its connections to itself.
-    pub(super) withholds_own_requests: bool,
+    /// If set, nothing arrives on its connections to itself, except at these ports.
+    pub(super) withholds_all_but: Option<Vec<u16>>,
 }
 
 /// Identifies a [`Machine`].
@@ -98,7 +98,7 @@ impl Machines {
                 host: None,
                 loses_power: false,
                 is_off: false,
-                withholds_own_requests: false,
+                withholds_all_but: None,
             })
         };
         let pairs = nodes.iter().enumerate().flat_map(|(index, node)| {

@@ -36,9 +36,9 @@ pub fn hold_connection(world: &mut World, number: u64, from: Side, rule: RuleId)
 
 /// From now on, nothing arrives on the connections of `host` to itself: no request or reply, even
 /// if it is in flight, and no close or reset. New connections are still established. Only a test
-/// has such connections.
-pub fn withhold_own_requests(world: &mut World, host: HostIndex) {
-    world.with_transport(|stack| stack.withhold_own_requests(host));
+/// has such connections. Those to the `spared_ports` keep working.
+pub fn withhold_own_requests(world: &mut World, host: HostIndex, spared_ports: &[u16]) {
+    world.with_transport(|stack| stack.withhold_own_requests(host, spared_ports));
 }
 
 impl World {

@@ -135,7 +135,7 @@ fn a_withheld_request_or_close_never_arrives() {
             let mut machines = Machines::new();
             let test = start(&mut machines, "127.0.0.1", "read 5", &format!("sleep 20 {client}"));
             machines.run_until(10);
-            withhold_own_requests(&mut machines.world, test);
+            withhold_own_requests(&mut machines.world, test, &[]);
             machines.run_until(2_000_000);
 
             machines.assert_results("n1", "read", &[]);
@@ -150,7 +150,7 @@ fn the_requests_on_a_new_connection_are_withheld_too() {
     in_lockstep(|| {
         let mut machines = Machines::new();
         let test = start(&mut machines, "127.0.0.1", "read 5", "write 5");
-        withhold_own_requests(&mut machines.world, test);
+        withhold_own_requests(&mut machines.world, test, &[]);
         machines.run_until(100);
         machines.assert_results("n1", "write", &[(0, "ok")]);
         machines.assert_results("n1", "read", &[]);
@@ -165,7 +165,7 @@ fn a_host_whose_own_requests_are_withheld_gets_no_reply_but_calls_others() {
         let server = "sleep 20 write 5 connect n0 80 write 7";
         let test = start(&mut machines, "127.0.0.1", server, "sleep 15 write 5 read 5");
         machines.run_until(10);
-        withhold_own_requests(&mut machines.world, test);
+        withhold_own_requests(&mut machines.world, test, &[]);
         machines.run_until(1_000);
 
         machines.assert_results("n1", "read", &[]);

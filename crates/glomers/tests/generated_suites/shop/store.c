@@ -99,7 +99,7 @@ static void update(Record *record, const Statement *statement, double time) {
     if (equal(verb, "TOUCH") || has("UpdatedAt")) record->updated = time;
     if (equal(verb, "EXTEND"))
         record->valid_until = (record->valid_until > time ? record->valid_until : time) + HOUR;
-    else if (equal(verb, "RENEW") || has("FutureExpiry"))
+    else if (equal(verb, "RENEW") || (has("FutureExpiry") && !equal(verb, "TOUCH")))
         record->valid_until = time + HOUR;
 }
 

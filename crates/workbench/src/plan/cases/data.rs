@@ -139,7 +139,9 @@ impl Gap {
             Self::ConcurrentRequests => {
                 ("all but repeated writes", "the test had several requests in flight")
             }
-            Self::ShortWait => ("late changes", "the test stops waiting for its own host too soon"),
+            Self::ShortWait => {
+                ("late work in the test's process", "the test stops waiting too soon")
+            }
         };
         format!("{subject} after {faults}: {reason}")
     }

@@ -26,6 +26,8 @@ const MAX_WORK: Duration = Duration::from_secs(1);
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Exchange {
     pub(crate) request: Entry,
+    /// The receiver's port. Zero if the connection is older than the first operation.
+    pub(crate) port: u16,
     /// Its fingerprint, including a body that has a write of its own.
     pub(crate) digest: u64,
     pub(crate) arrived_at: Option<Duration>,
@@ -65,6 +67,7 @@ struct State {
 /// One connection.
 #[derive(Default)]
 struct Link {
+    port: u16,
     /// The exchanges whose replies have not fully arrived.
     open: Vec<Open>,
     requests: Progress,
@@ -108,7 +111,11 @@ impl RequestLog {
             of_payloads.borrow_mut().observe_write(now, payload, &tracker.read(now, payload));
         });
         world.watch_connections(move |now, connection, event| {
-            of_connections.borrow_mut().observe(now.since(start), connection.number, *event);
+            let mut state = of_connections.borrow_mut();
+            if *event == ConnectionEvent::Opened && !state.is_stopped {
+                state.links.entry(connection.number).or_default().port = connection.port;
+            }
+            state.observe(now.since(start), connection.number, *event);
         });
         Self { state, start, sync_counts: BTreeMap::new() }
     }
@@ -153,7 +160,14 @@ impl State {
             reply_end: None,
         });
         let (request, digest) = (entry.clone(), entry.content.fingerprint);
-        let exchange = Exchange { request, digest, arrived_at: None, synced_at: None, reply: None };
+        let exchange = Exchange {
+            request,
+            port: link.port,
+            digest,
+            arrived_at: None,
+            synced_at: None,
+            reply: None,
+        };
         self.exchanges.push(exchange);
     }
 

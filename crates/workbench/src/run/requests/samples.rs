@@ -18,6 +18,7 @@ pub(crate) const STORE: &str = "store";
 pub(crate) fn request(text: &str, second: u64) -> Exchange {
     let at = Duration::from_secs(second);
     Exchange {
+        port: 7000,
         request: Entry {
             at,
             kind: PointKind::Request,

@@ -4,7 +4,8 @@
 //! for it, or if the reply is an explicit refusal. Concurrent executions share these facts.
 //!
 //! If the application runs on the test's host, its requests to other hosts are not the test's. They
-//! are known by beginning while the test waits for a reply from its own host.
+//! are known by beginning while the test waits for a reply from its own host, or after it has lost
+//! that reply.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
@@ -46,6 +47,8 @@ pub(super) struct Contact {
     failures: Vec<FailedRequest>,
     /// The long waits that have ended with a reply, each with its start.
     waits: Vec<(Time, FailedRequest)>,
+    /// Whether a connection to its own host has broken before a reply, and none was used since.
+    has_lost_own_reply: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -293,7 +296,7 @@ impl Contact {
             let is_own = connection.initiator == connection.acceptor;
             let link = Link {
                 is_own,
-                is_of_application: !is_own && self.waits_for_own_host(),
+                is_of_application: !is_own && self.is_serving(),
                 asked_at: Some(now),
                 write: self.writes.len(),
                 ..Link::default()
@@ -308,6 +311,7 @@ impl Contact {
                 link.asked_at = None;
             }
             ConnectionEvent::Delivered { from: Side::Acceptor, bytes } => {
+                self.has_lost_own_reply &= !link.is_own;
                 // The test keeps waiting through whatever precedes its reply.
                 let news = link.receive(bytes as usize);
                 if !news.is_empty() || !link.expects_more() {
@@ -342,13 +346,15 @@ impl Contact {
             _ => {}
         }
         link.is_broken |= has_failed;
+        self.has_lost_own_reply |= has_failed && link.is_own && link.asked_at.is_some();
         if has_failed && !link.is_of_application {
             self.failures.push(link.failure(now));
         }
     }
 
-    fn waits_for_own_host(&self) -> bool {
-        self.links.values().any(|link| link.is_own && link.is_waiting())
+    /// Whether an application on the test's host may be working on a request.
+    fn is_serving(&self) -> bool {
+        self.has_lost_own_reply || self.links.values().any(|link| link.is_own && link.is_waiting())
     }
 
     fn observe_write(&mut self, &Payload { time, connection, data, .. }: &Payload<'_>) {
@@ -374,12 +380,13 @@ impl Contact {
     }
 
     fn observe_request(&mut self, now: Time, number: u64, data: &[u8], steps: Option<&[Step]>) {
-        let is_serving = self.waits_for_own_host();
+        let is_serving = self.is_serving();
         let Some(link) = self.links.get_mut(&number) else { return };
         if link.asked_at.is_none() {
             (link.write, link.kind) = (self.writes.len(), first_word(data));
             link.is_of_application = is_serving && !link.is_own;
         }
+        self.has_lost_own_reply &= !link.is_own;
         if !link.is_of_application {
             self.writes.push((now, number));
         }

@@ -26,6 +26,8 @@ pub(super) struct Holds {
     planned_due: Option<Time>,
     /// When the test's connections to its own host are to fall silent.
     withholding_due: Option<Time>,
+    /// The ports that then keep working.
+    mocks: Vec<u16>,
     /// Since when a server has been restarting.
     restart: Option<Time>,
     /// When to look again, if the test is waiting for that server.
@@ -39,13 +41,15 @@ impl Holds {
     pub(super) fn new(plan: &Plan, origin: Time) -> Self {
         let hold = plan.test_rules.intervention.hold.as_ref();
         let planned = hold.and_then(Hold::period).map(|it| origin + it.start..origin + it.end);
+        let (withholding_due, mocks) = match hold {
+            Some(Hold::Unanswered { at, mocks, .. }) => (Some(origin + *at), mocks.clone()),
+            _ => (None, Vec::new()),
+        };
         Self {
             planned_due: planned.as_ref().map(|hold| hold.start),
             planned,
-            withholding_due: match hold {
-                Some(Hold::Unanswered(at)) => Some(origin + *at),
-                _ => None,
-            },
+            withholding_due,
+            mocks,
             has_running_clocks: matches!(hold, Some(Hold::Delayed(_))),
             ..Self::default()
         }
@@ -60,7 +64,7 @@ impl Holds {
         if self.withholding_due.take_if(|due| *due <= world.now()).is_some()
             && let Some(host) = world.find(&TEST.into())
         {
-            withhold_own_requests(world, host);
+            withhold_own_requests(world, host, &self.mocks);
         }
         if let Some(due) = self.planned_due.take_if(|due| *due <= world.now()) {
             self.planned_due = self.planned.as_ref().map(|hold| hold.end).filter(|end| due < *end);

@@ -65,3 +65,27 @@ fn without_framing_each_write_of_a_server_is_a_reply() {
         assert_eq!(outcome(is_framing, &[b">INCR a\r\n", b"<-ERR no\r\n"]), (0, failures));
     }
 }
+
+#[test]
+fn an_application_in_the_test_may_go_on_after_its_reply_is_lost() {
+    /// The answers that the test has got after a request on a new connection.
+    fn call(contact: &mut Contact, number: u64, dest: &str, end: ConnectionEvent) -> usize {
+        let connection = Connection::new(number, ("test".into(), 1), (dest.into(), 2));
+        let (time, src, dest) = (Time::ZERO, &connection.initiator, &connection.acceptor);
+        contact.observe(time, &connection, ConnectionEvent::Opened);
+        contact.observe(time, &connection, ConnectionEvent::Established);
+        let from = Some((number, Side::Initiator));
+        contact.observe_write(&Payload { time, src, dest, connection: from, data: b"ping" });
+        contact.observe(time, &connection, end);
+        contact.answers.len()
+    }
+
+    let answer = ConnectionEvent::Delivered { from: Side::Acceptor, bytes: 1 };
+    let loss = ConnectionEvent::Reset { cause: ResetCause::Aborted(Side::Acceptor) };
+    let mut contact = Contact { has_cases: true, ..Contact::default() };
+    assert_eq!(call(&mut contact, 0, "db", answer), 1);
+    assert_eq!(call(&mut contact, 1, "test", loss), 1);
+    assert_eq!(call(&mut contact, 2, "db", answer), 1, "this call is the application's");
+    assert_eq!(call(&mut contact, 3, "test", answer), 2);
+    assert_eq!(call(&mut contact, 4, "db", answer), 3);
+}

@@ -41,6 +41,7 @@ struct Change {
     /// The earlier version of each updated record, and the later version of each earlier one.
     earlier: BTreeMap<Record, Record>,
     later: BTreeMap<Record, Record>,
+    added: BTreeSet<Record>,
 }
 
 /// One table of one comparison.
@@ -57,7 +58,7 @@ impl<'a> Reference<'a> {
             let growth = sides.new.len().cast_signed() - sides.old.len().cast_signed();
             let earlier = BTreeMap::from_iter(sides.take_pairs(|_, _| true));
             let later = earlier.iter().map(|(new, old)| (old.clone(), new.clone())).collect();
-            Change { growth, earlier, later }
+            Change { growth, earlier, later, added: sides.new.into_iter().collect() }
         };
         let tables = after.since(before, &noise.random_words).into_iter();
         let changes = tables.map(|(table, sides)| (table, change(sides))).collect();
@@ -100,6 +101,7 @@ impl TableComparison<'_> {
                 !(values::is_blank(value)
                     || self.noise.is_generated(record, name)
                     || self.noise.is_updated_when_idle(record, name)
+                    || self.noise.is_heartbeat(record) && self.noise.is_pending(record, name)
                     || self.clock.time(value).is_some())
             });
             fields
@@ -186,25 +188,45 @@ impl TableComparison<'_> {
                 && self.deviation(actual, expected, field) == Deviation::Repeated;
             return (!is_repeated).then_some(Variation::Idle);
         }
+        if self.is_of_new_heartbeat(expected, field) {
+            return Some(Variation::Idle);
+        }
         if !self.noise.is_generated(expected, field)
             || values::is_blank(value) != values::is_blank(usual)
         {
             return None;
         }
 
-        // Any generated value will do, but it matters whether, and how often, it was written.
-        let is_explained = match self.moment {
-            Moment::Before => {
-                self.change.later.get(expected).is_none_or(|it| it.get(field) == usual)
-            }
-            Moment::After => match self.deviation(actual, expected, field) {
-                Deviation::Other => true,
-                Deviation::Missing => false,
-                // The second number of a sequence is twice its first.
-                Deviation::Repeated => usual == "1" && !has_earlier_number,
-            },
+        // All runs are equal until the operation, so they have generated the same values by then.
+        if !self.is_written(expected, field) {
+            return self.noise.is_pending(expected, field).then_some(Variation::Generated);
+        }
+
+        // Any new value will do, but it matters whether, and how often, it was written.
+        let is_explained = match (self.moment, self.deviation(actual, expected, field)) {
+            (Moment::Before, _) | (_, Deviation::Missing) => false,
+            (_, Deviation::Other) => true,
+            // The second number of a sequence is twice its first.
+            (_, Deviation::Repeated) => usual == "1" && !has_earlier_number,
         };
         is_explained.then_some(Variation::Generated)
+    }
+
+    /// A heartbeat may create its record after the operation has begun, with any id.
+    fn is_of_new_heartbeat(&self, expected: &Record, field: &str) -> bool {
+        self.noise.is_heartbeat(expected)
+            && self.noise.is_pending(expected, field)
+            && !self.is_written(expected, field)
+    }
+
+    /// Whether the operation gives a field of one of the expected records a new value.
+    fn is_written(&self, expected: &Record, field: &str) -> bool {
+        let Change { earlier, later, added, .. } = self.change;
+        let other_versions = if self.moment == Moment::Before { later } else { earlier };
+        match other_versions.get(expected) {
+            Some(other) => other.get(field) != expected.get(field),
+            None => added.contains(expected),
+        }
     }
 
     /// How a field deviates from the data after the operation.

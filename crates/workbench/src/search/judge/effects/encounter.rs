@@ -57,6 +57,13 @@ impl Encounter<'_> {
         stores.contains(&request.dest) && !name::is_route(&request.name)
     }
 
+    /// Whether a store has synced a write before the reply, in the run without the fault. Such an
+    /// operation may leave no change, if it undoes that write or if the record expires.
+    pub(super) fn has_commit(&self, usual_run: &Account) -> bool {
+        let period = self.request().at()..self.request().replied_at().unwrap_or_default();
+        usual_run.exchanges.iter().filter_map(|it| it.synced_at).any(|at| period.contains(&at))
+    }
+
     /// Whether the fault has cost any attempt its usual reply.
     pub(super) fn is_disturbed(&self) -> bool {
         !self.attempts().iter().all(|attempt| self.has_usual_status(attempt))

@@ -42,6 +42,8 @@ struct Examination<'a, 'r> {
     usual_run: &'a Account,
     encounter: &'a Encounter<'a>,
     layout: Layout,
+    /// See [`Cut`].
+    grace: Option<Duration>,
     parts: &'a FixedParts,
     /// The hosts with the key `state`.
     stores: &'a [NodeId],
@@ -114,6 +116,7 @@ pub(super) fn examine(
         usual_run,
         encounter,
         layout,
+        grace: None,
         parts,
         stores: &stores,
         answer: encounter.answer(run.account, &stores),
@@ -127,12 +130,12 @@ pub(super) fn examine(
 impl Examination<'_, '_> {
     fn anomaly(&mut self) -> Result<Option<Anomaly>, Stop> {
         let (wait, mut noise) = (self.wait(REPAIR_TIME)?, Noise::default());
-        if let Wait::For(_) = wait {
+        let mut finding = match self.compare(wait, &mut noise)? {
+            Some(early) => self.compare_later(early, &noise)?,
+            None => None,
+        };
+        if self.grace.is_some() {
             self.check.gaps.insert(Gap::ShortWait);
-        }
-        let mut finding = self.compare(wait, &mut noise)?;
-        if let Some(early) = finding.take_if(|_| matches!(wait, Wait::Until(_))) {
-            finding = self.compare_later(early, &noise)?;
         }
         if finding.is_none() {
             finding = self.expired_repetition(wait)?;
@@ -154,10 +157,11 @@ impl Examination<'_, '_> {
         let Some(finding) = finding else { return Ok(None) };
 
         let is_repeated = has(&finding, Deviation::Repeated);
-        let flaw = match wait {
-            Wait::For(_) => Some(Flaw::ShortWait),
-            _ if is_direct && is_repeated && encounter.may_be_fixture() => Some(Flaw::MaybeFixture),
-            _ => None,
+        let flaw = if is_direct && is_repeated && encounter.may_be_fixture() {
+            Some(Flaw::MaybeFixture)
+        } else {
+            // Work that a frozen application would have finished is missing, and never repeated.
+            (self.grace.is_some() && !is_repeated).then_some(Flaw::ShortWait)
         };
         let needs_symptom = self.answer == Answer::MaybeHidden && !is_repeated;
         let effect = self.effect(finding)?;
@@ -180,10 +184,8 @@ impl Examination<'_, '_> {
         if self.is_right(&Reference::new(&before, &after, noise), &actual) {
             return Ok(None);
         }
-        if let Wait::Until(_) = wait {
-            let later = self.read(self.cut_after(), self.wait_until(LATE_REPAIR_TIME))?;
-            noise.learn_from_idling(&after, &later);
-        }
+        let later = self.read(self.cut_after(), self.wait_until(LATE_REPAIR_TIME))?;
+        noise.learn_from_idling(&after, &later);
         let reference = Reference::new(&before, &after, noise);
         if self.is_right(&reference, &actual) {
             return Ok(None);
@@ -197,6 +199,7 @@ impl Examination<'_, '_> {
         }
         if differences.iter().any(|difference| difference.field.is_some()) {
             self.learn_from_repetition(noise, step, [&before, &after], wait)?;
+            self.learn_from_pending_work(noise, step, &before)?;
         }
         let reference = Reference::new(&before, &after, noise);
         if self.is_right(&reference, &actual) {
@@ -215,9 +218,7 @@ impl Examination<'_, '_> {
     fn compare_later(&mut self, early: Finding, noise: &Noise) -> Result<Option<Finding>, Stop> {
         let repair_time = LATE_REPAIR_TIME.max(self.run.recovery);
         let wait = self.wait(repair_time)?;
-        let (Wait::Until(_), Finding { step, is_of_step, .. }) = (wait, &early) else {
-            return Ok(Some(early));
-        };
+        let Finding { step, is_of_step, .. } = &early;
         let actual = match self.read_faulted(wait) {
             Err(Stop::NotJudged(_)) => return Ok(Some(early)),
             reading => reading?,
@@ -269,7 +270,8 @@ impl Examination<'_, '_> {
             |old| Reference::new(old, after, noise).compare(old, Moment::After).differences;
         let own = changes(before);
         // What an operation leaves behind when it fails is its own, in any table.
-        if is_related(&own, differences) || !own.is_empty() && self.answer == Answer::Failed {
+        let is_write = !own.is_empty() || self.encounter.has_commit(self.usual_run);
+        if is_related(&own, differences) || is_write && self.answer == Answer::Failed {
             return Ok(None);
         }
         let mut last_write = None;
@@ -300,8 +302,7 @@ impl Examination<'_, '_> {
         }
 
         // A store may still be down at these early readings.
-        let at_once = Wait::For(Duration::ZERO);
-        let Some(after) = readings::data(&*self.replay(after_cut, at_once)?) else {
+        let Some(after) = readings::data(&*self.replay(after_cut, Wait::None)?) else {
             return Ok(None);
         };
         let (late, noise) = (self.read(after_cut, wait)?, Noise::default());
@@ -309,7 +310,8 @@ impl Examination<'_, '_> {
         if expiring.is_empty() {
             return Ok(None);
         }
-        let replays = [self.faulted_replay(at_once)?, self.replay(self.cut_before(step), at_once)?];
+        let replays =
+            [self.faulted_replay(Wait::None)?, self.replay(self.cut_before(step), Wait::None)?];
         let [Some(actual), Some(before)] = replays.map(|it| readings::data(&it)) else {
             return Ok(None);
         };

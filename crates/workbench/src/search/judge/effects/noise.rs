@@ -15,6 +15,8 @@ pub(super) struct Noise {
     /// The fields that vary only with the test's input.
     inputs: BTreeSet<Field>,
     idle_writes: Vec<IdleWrite>,
+    /// The fields that earlier requests write only after the operation has begun.
+    pending: BTreeSet<Field>,
 }
 
 /// The names of a table and of a field.
@@ -102,8 +104,38 @@ impl Noise {
         }
     }
 
+    /// Compares the data when an operation begins with what becomes of it without that operation.
+    /// A store that can't be read at that moment may have any work pending.
+    pub(super) fn learn_from_pending_work(&mut self, at_start: Option<&Data>, later: &Data) {
+        let Some(at_start) = at_start.filter(|it| it.stores.len() == later.stores.len()) else {
+            self.pending.clone_from(&self.generated);
+            return;
+        };
+        for ((_, table), mut sides) in later.since(at_start, &self.random_words) {
+            let field = |name: &str| (table.clone(), name.to_owned());
+            for (new, old) in sides.take_pairs(|_, _| true) {
+                self.pending.extend(new.differing_fields(&old).map(field));
+            }
+            let added = sides.new.iter().flat_map(|record| record.fields.keys());
+            self.pending.extend(added.map(|name| field(name)));
+        }
+    }
+
+    pub(super) fn is_pending(&self, record: &Record, field: &str) -> bool {
+        self.pending.contains(&(record.table.clone(), field.to_owned()))
+    }
+
     pub(super) fn has_generated_fields(&self) -> bool {
         !self.generated.is_empty()
+    }
+
+    pub(super) fn has_idle_writes(&self) -> bool {
+        !self.idle_writes.is_empty()
+    }
+
+    /// Whether an idle service updates any field of such a record.
+    pub(super) fn is_heartbeat(&self, record: &Record) -> bool {
+        self.idle_writes_of(record).any(|write| write.fields.is_some())
     }
 
     pub(super) fn is_generated(&self, record: &Record, field: &str) -> bool {

@@ -3,6 +3,7 @@
 //! A retry is whatever the test sends until it rejoins its sequence of requests without the fault.
 //! The traffic only decides where the test is held. The data then decides what has happened.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -67,8 +68,25 @@ impl Layout {
     }
 }
 
-/// Whether the test has sent a request to its own host.
-pub(super) fn is_own(request: &Entry) -> bool {
+/// The ports of the test's host that an application there calls while it answers the test.
+pub(super) fn mock_ports(exchanges: &[Exchange]) -> Vec<u16> {
+    let own = Vec::from_iter(exchanges.iter().filter(|exchange| is_own(&exchange.request)));
+    let mut ports = BTreeSet::new();
+    for (index, outer) in own.iter().enumerate() {
+        let Some((arrived_at, reply)) = outer.arrived_at.zip(outer.reply) else { continue };
+        let during = own[index + 1..].iter().take_while(|inner| inner.request.at < reply.sent_at);
+        let calls = during.filter(|it| it.port != outer.port && it.request.at >= arrived_at);
+        ports.extend(calls.map(|call| call.port));
+    }
+    Vec::from_iter(ports)
+}
+
+/// Whether an exchange is a request of the test to the application on its own host.
+pub(super) fn is_to_application(exchange: &Exchange, mocks: &[u16]) -> bool {
+    is_own(&exchange.request) && !mocks.contains(&exchange.port)
+}
+
+fn is_own(request: &Entry) -> bool {
     request.src.as_str() == TEST && request.dest.as_str() == TEST
 }
 
@@ -98,9 +116,11 @@ impl<'a> Steps<'a> {
         let case = run.test.cases.iter().find(|case| case.execution.index == execution)?;
         let completion = run.test.history.iter().find(|entry| entry.index == case.completion)?;
         let end = Duration::from_nanos(completion.time_ns);
-        let is_step = |Step { exchange: Exchange { request, .. }, .. }: &Step<'_>| {
+        let mocks = mock_ports(&run.exchanges);
+        let is_step = |Step { exchange, .. }: &Step<'_>| {
+            let request = &exchange.request;
             request.src.as_str() == TEST
-                && (layout == Layout::Remote || is_own(request))
+                && (layout == Layout::Remote || is_to_application(exchange, &mocks))
                 && !request.content.is_preparation
                 && (case.execution.start..=end).contains(&request.at)
         };

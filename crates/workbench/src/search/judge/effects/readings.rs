@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::data::Data;
-use super::operation::{Layout, is_own};
+use super::operation::{Layout, is_to_application, mock_ports};
 use super::values::Clock;
 use crate::plan::Plan;
 use crate::plan::test::Hold;
@@ -25,6 +25,8 @@ pub(super) struct Cut<'a> {
     pub(super) run: &'a Account,
     pub(super) layout: Layout,
     pub(super) at: Duration,
+    /// How long an embedded application runs after that, if its test would stop waiting for it.
+    pub(super) grace: Option<Duration>,
 }
 
 /// When the data is read.
@@ -32,8 +34,8 @@ pub(super) struct Cut<'a> {
 pub(super) enum Wait {
     /// At this time in every run, so that the same records have expired.
     Until(Duration),
-    /// This long after the cut.
-    For(Duration),
+    /// At the cut.
+    None,
 }
 
 impl Wait {
@@ -41,16 +43,11 @@ impl Wait {
         Self::Until(Duration::from_secs((time.as_secs() + 1).next_multiple_of(GRID_S)))
     }
 
-    /// It ends safely before a test's timeout, which the test may have started long before the cut.
-    pub(super) fn before(timeout: Duration) -> Self {
-        Self::For(timeout / 2)
-    }
-
     /// The wait of a run whose cut is this much later.
     pub(super) fn delayed(self, delay: Duration) -> Self {
         match self {
             Self::Until(time) => Self::Until(time + Duration::from_secs(delay.as_secs())),
-            Self::For(_) => self,
+            Self::None => self,
         }
     }
 }
@@ -58,20 +55,38 @@ impl Wait {
 impl Cut<'_> {
     /// The replay that reads the data.
     pub(super) fn plan(&self, wait: Wait) -> Plan {
-        let time = match wait {
-            Wait::Until(time) => time,
-            Wait::For(delay) => self.at + delay,
-        };
-        let mut plan = with_readings(self.plan.clone(), &[time]);
-        let (limit, intervention) = (plan.time_limit, &mut plan.test_rules.intervention);
+        let mut plan = with_readings(self.plan.clone(), &[self.end_of(wait)]);
+        let limit = plan.time_limit;
+        self.hold(&mut plan, limit);
+        plan
+    }
+
+    /// The replay that ends a held test after the wait. Only then does the launcher report the
+    /// cases, one of which may have timed out in a process that is still running.
+    pub(super) fn plan_of_report(&self, wait: Wait) -> Plan {
+        let mut plan = self.plan.clone();
+        self.hold(&mut plan, self.end_of(wait) + MIN_WAIT);
+        plan
+    }
+
+    fn hold(&self, plan: &mut Plan, limit: Duration) {
+        let intervention = &mut plan.test_rules.intervention;
         match self.layout {
             Layout::Remote => intervention.hold = Some(Hold::Frozen(self.at..self.at + limit)),
             Layout::Embedded => {
-                intervention.hold = Some(Hold::Unanswered(self.at));
+                let mocks = mock_ports(&self.run.exchanges);
+                let frozen = self.grace.map(|grace| self.at + grace..self.at + grace + limit);
+                intervention.hold = Some(Hold::Unanswered { at: self.at, mocks, frozen });
                 intervention.timeout = Some(limit);
             }
         }
-        plan
+    }
+
+    fn end_of(&self, wait: Wait) -> Duration {
+        match wait {
+            Wait::Until(time) => time,
+            Wait::None => self.at,
+        }
     }
 
     /// Whether a replay equals the run until the cut.
@@ -80,11 +95,13 @@ impl Cut<'_> {
     }
 
     /// How long after the cut a test with an embedded application has stopped waiting, if it has.
-    pub(super) fn timeout_in(&self, replay: &Account) -> Option<Duration> {
-        let requests = replay.exchanges.iter().filter(|it| is_own(&it.request));
+    pub(super) fn timeout_in(&self, replay: &Account, wait: Wait) -> Option<Duration> {
+        let mocks = mock_ports(&self.run.exchanges);
+        let requests = replay.exchanges.iter().filter(|it| is_to_application(it, &mocks));
         let ends = replay.test.cases.iter().map(|case| case.period.end);
         let signs = requests.map(|it| it.request.at).chain(ends);
-        signs.filter_map(|at| at.checked_sub(self.at)).filter(|delay| *delay > MIN_WAIT).min()
+        let first = signs.filter(|at| (self.at + MIN_WAIT..self.end_of(wait)).contains(at)).min();
+        first.map(|at| at.saturating_sub(self.at))
     }
 }
 

@@ -78,6 +78,20 @@ fn the_update_of_a_generated_field_still_has_to_happen_once() {
 }
 
 #[test]
+fn a_generated_value_from_before_the_operation_must_stay() {
+    let mut noise = seeded("wallet 537; mail id-a", "wallet 112; mail id-b");
+    let reference = ["wallet 537; mail id-a"; 2];
+    noise.learn_from_pending_work(Some(&data("wallet 537")), &data(reference[0]));
+    for moment in [Moment::Before, Moment::After] {
+        assert_eq!(compare(reference, &noise, "wallet 537; mail id-c", moment), "");
+        assert_eq!(
+            compare(reference, &noise, "wallet 507; mail id-a", moment),
+            "`wallet.2` has another value"
+        );
+    }
+}
+
+#[test]
 fn a_sequence_is_noise_and_a_counter_is_not() {
     let reference = ["", "order 1 book; visits 1"];
     let second = ["order 1 book; visits 1", "order 1 book; order 2 book; visits 2"];

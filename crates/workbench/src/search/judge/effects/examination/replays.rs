@@ -20,15 +20,22 @@ use crate::search::judge::runs::Abort;
 impl<'a> Examination<'a, '_> {
     /// When to read the data, so that the service has had this time after the faults and the hold.
     pub(super) fn wait(&mut self, repair_time: Duration) -> Result<Wait, Stop> {
-        let (cuts, wait) = ([self.faulted_cut(), self.cut_after()], self.wait_until(repair_time));
+        let wait = self.wait_until(repair_time);
         if self.layout == Layout::Remote {
             return Ok(wait);
         }
 
-        // A test that shares its application's host keeps running, and may stop waiting.
-        let replays = [self.faulted_replay(wait)?, self.replay(cuts[1], wait)?];
-        let timeouts = cuts.iter().zip(&replays).filter_map(|(cut, replay)| cut.timeout_in(replay));
-        Ok(timeouts.min().map_or(wait, Wait::before))
+        // A test that shares its application's host keeps running, and may stop waiting. It may
+        // have started its timeout long before the cut.
+        if self.grace.is_none() {
+            let cut = self.cut_after();
+            let report = self.baselines.run(cut.plan_of_report(wait), self.runs)?;
+            self.grace = cut.timeout_in(&report, wait).map(|timeout| timeout / 2);
+        }
+        if let Some(timeout) = self.faulted_cut().timeout_in(&*self.faulted_replay(wait)?, wait) {
+            self.grace = Some(timeout / 2);
+        }
+        Ok(wait)
     }
 
     pub(super) fn wait_until(&self, repair_time: Duration) -> Wait {
@@ -39,12 +46,18 @@ impl<'a> Examination<'a, '_> {
 
     pub(super) fn faulted_cut(&self) -> Cut<'a> {
         let at = self.encounter.actual.after(self.encounter.operation.actual_end);
-        Cut { plan: self.faulted_plan, run: self.run.account, layout: self.layout, at }
+        Cut { plan: self.faulted_plan, run: self.run.account, at, ..self.cut_after() }
     }
 
     pub(super) fn cut_after(&self) -> Cut<'a> {
         let at = self.encounter.usual.after(self.encounter.operation.usual.end);
-        Cut { plan: self.usual_plan, run: self.usual_run, layout: self.layout, at }
+        Cut {
+            plan: self.usual_plan,
+            run: self.usual_run,
+            layout: self.layout,
+            at,
+            grace: self.grace,
+        }
     }
 
     pub(super) fn cut_before(&self, step: usize) -> Cut<'a> {
@@ -70,7 +83,8 @@ impl<'a> Examination<'a, '_> {
     /// The data under the fault, without the stores that were allowed to forget theirs.
     pub(super) fn read_faulted(&mut self, wait: Wait) -> Result<Data, Stop> {
         let replay = self.faulted_replay(wait)?;
-        let start = replay.ready + self.encounter.start;
+        // After the cut, an application in the test may be a little faster than it was.
+        let start = replay.ready + self.encounter.start.min(self.faulted_cut().at);
         if !replay.hits().any(|fault| fault.end >= start) {
             return Err(Gap::NotRepeated.into());
         }

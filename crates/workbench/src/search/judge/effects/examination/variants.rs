@@ -62,6 +62,20 @@ impl Examination<'_, '_> {
         Ok(())
     }
 
+    /// `before` is the data that a service leaves if the test is held before this step.
+    pub(super) fn learn_from_pending_work(
+        &mut self,
+        noise: &mut Noise,
+        step: usize,
+        before: &Data,
+    ) -> Result<(), Stop> {
+        if noise.has_generated_fields() || noise.has_idle_writes() {
+            let replay = self.replay(self.cut_before(step), Wait::None)?;
+            noise.learn_from_pending_work(readings::data(&replay).as_ref(), before);
+        }
+        Ok(())
+    }
+
     /// The data before a step, or else after the operation, in one execution of another run without
     /// the fault. `None` if that run does not get there.
     fn read_variant(
@@ -79,6 +93,6 @@ impl Examination<'_, '_> {
         let end = steps.after(steps.counterpart(usual, operation.usual.end));
         let wait = wait.delayed(end.saturating_sub(self.cut_after().at));
         let at = step.map_or(end, |step| steps.before(steps.counterpart(usual, step)));
-        Ok(readings::data(&*self.replay(Cut { plan, run, layout: self.layout, at }, wait)?))
+        Ok(readings::data(&*self.replay(Cut { plan, run, at, ..self.cut_after() }, wait)?))
     }
 }

@@ -1,5 +1,6 @@
 use super::*;
 use crate::plan::cases::CaseResult;
+use crate::run::requests::Reply;
 use crate::run::requests::samples::request;
 use crate::run::test_host::samples::passed_case;
 
@@ -62,4 +63,22 @@ fn requests_that_are_in_flight_together_are_one_operation() {
     all[1].reply.as_mut().unwrap().sent_at = Duration::from_millis(2_500);
     let groups = [0, 1, 2, 3].map(|index| steps(&all).group(index));
     assert_eq!(groups, [0..1, 1..3, 1..3, 3..4]);
+}
+
+#[test]
+fn a_port_that_is_called_during_a_request_is_a_mock() {
+    let exchange = |port, second, replied_s: Option<u64>| {
+        let mut exchange = Exchange { port, ..request("POST /", second) };
+        (exchange.request.src, exchange.request.dest) = (TEST.into(), TEST.into());
+        let sent_at = replied_s.map(Duration::from_secs);
+        exchange.reply = exchange.reply.zip(sent_at).map(|(it, sent_at)| Reply { sent_at, ..it });
+        exchange
+    };
+    assert_eq!(mock_ports(&[exchange(80, 0, Some(3)), exchange(81, 1, Some(2))]), [81]);
+    assert_eq!(mock_ports(&[exchange(80, 0, Some(3)), exchange(81, 1, None)]), [81]);
+
+    // The test has concurrent requests, or goes on to another server.
+    assert_eq!(mock_ports(&[exchange(80, 0, Some(3)), exchange(80, 1, Some(2))]), [0; 0]);
+    assert_eq!(mock_ports(&[exchange(80, 0, Some(1)), exchange(81, 2, Some(3))]), [0; 0]);
+    assert_eq!(mock_ports(&[exchange(80, 0, None), exchange(81, 2, Some(3))]), [0; 0]);
 }
