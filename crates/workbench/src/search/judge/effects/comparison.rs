@@ -101,7 +101,7 @@ impl TableComparison<'_> {
                 !(values::is_blank(value)
                     || self.noise.is_generated(record, name)
                     || self.noise.is_updated_when_idle(record, name)
-                    || self.noise.is_heartbeat(record) && self.noise.is_pending(record, name)
+                    || self.noise.is_of_new_heartbeat(record, name)
                     || self.clock.time(value).is_some())
             });
             fields
@@ -188,7 +188,7 @@ impl TableComparison<'_> {
                 && self.deviation(actual, expected, field) == Deviation::Repeated;
             return (!is_repeated).then_some(Variation::Idle);
         }
-        if self.is_of_new_heartbeat(expected, field) {
+        if self.noise.is_of_new_heartbeat(expected, field) {
             return Some(Variation::Idle);
         }
         if !self.noise.is_generated(expected, field)
@@ -198,8 +198,11 @@ impl TableComparison<'_> {
         }
 
         // All runs are equal until the operation, so they have generated the same values by then.
+        if self.noise.is_pending(expected, field) {
+            return Some(Variation::Generated);
+        }
         if !self.is_written(expected, field) {
-            return self.noise.is_pending(expected, field).then_some(Variation::Generated);
+            return self.noise.has_unknown_start.then_some(Variation::Generated);
         }
 
         // Any new value will do, but it matters whether, and how often, it was written.
@@ -210,13 +213,6 @@ impl TableComparison<'_> {
             (_, Deviation::Repeated) => usual == "1" && !has_earlier_number,
         };
         is_explained.then_some(Variation::Generated)
-    }
-
-    /// A heartbeat may create its record after the operation has begun, with any id.
-    fn is_of_new_heartbeat(&self, expected: &Record, field: &str) -> bool {
-        self.noise.is_heartbeat(expected)
-            && self.noise.is_pending(expected, field)
-            && !self.is_written(expected, field)
     }
 
     /// Whether the operation gives a field of one of the expected records a new value.

@@ -197,9 +197,11 @@ impl Examination<'_, '_> {
             (step, before) = earlier;
             self.answer = Answer::Acknowledged;
         }
-        if differences.iter().any(|difference| difference.field.is_some()) {
+        if self.differs_in_field(&Reference::new(&before, &after, noise), &actual) {
             self.learn_from_repetition(noise, step, [&before, &after], wait)?;
-            self.learn_from_pending_work(noise, step, &before)?;
+        }
+        if self.differs_in_field(&Reference::new(&before, &after, noise), &actual) {
+            self.learn_from_pending_work(noise, step, &before, wait)?;
         }
         let reference = Reference::new(&before, &after, noise);
         if self.is_right(&reference, &actual) {
@@ -247,6 +249,14 @@ impl Examination<'_, '_> {
         self.accepts(reference.compare(actual, Moment::After))
             || self.answer == Answer::Failed
                 && self.accepts(reference.compare(actual, Moment::Before))
+    }
+
+    /// Whether any value differs from a reading that would be right.
+    fn differs_in_field(&self, reference: &Reference<'_>, actual: &Data) -> bool {
+        let has_field = |moment| {
+            reference.compare(actual, moment).differences.iter().any(|it| it.field.is_some())
+        };
+        has_field(Moment::After) || self.answer == Answer::Failed && has_field(Moment::Before)
     }
 
     /// Whether a comparison has found only noise, which is then recorded.

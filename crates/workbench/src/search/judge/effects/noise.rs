@@ -17,6 +17,8 @@ pub(super) struct Noise {
     idle_writes: Vec<IdleWrite>,
     /// The fields that earlier requests write only after the operation has begun.
     pending: BTreeSet<Field>,
+    /// Whether a store could not be read at that moment, so that any field may be pending.
+    pub(super) has_unknown_start: bool,
 }
 
 /// The names of a table and of a field.
@@ -105,12 +107,9 @@ impl Noise {
     }
 
     /// Compares the data when an operation begins with what becomes of it without that operation.
-    /// A store that can't be read at that moment may have any work pending.
     pub(super) fn learn_from_pending_work(&mut self, at_start: Option<&Data>, later: &Data) {
-        let Some(at_start) = at_start.filter(|it| it.stores.len() == later.stores.len()) else {
-            self.pending.clone_from(&self.generated);
-            return;
-        };
+        self.has_unknown_start = at_start.is_none_or(|it| it.stores.len() < later.stores.len());
+        let Some(at_start) = at_start else { return };
         for ((_, table), mut sides) in later.since(at_start, &self.random_words) {
             let field = |name: &str| (table.clone(), name.to_owned());
             for (new, old) in sides.take_pairs(|_, _| true) {
@@ -129,13 +128,14 @@ impl Noise {
         !self.generated.is_empty()
     }
 
-    pub(super) fn has_idle_writes(&self) -> bool {
-        !self.idle_writes.is_empty()
+    pub(super) fn has_pending_work(&self) -> bool {
+        !self.pending.is_empty()
     }
 
-    /// Whether an idle service updates any field of such a record.
-    pub(super) fn is_heartbeat(&self, record: &Record) -> bool {
-        self.idle_writes_of(record).any(|write| write.fields.is_some())
+    /// A heartbeat may create its record only after the operation has begun, and so with any id.
+    pub(super) fn is_of_new_heartbeat(&self, record: &Record, field: &str) -> bool {
+        let is_heartbeat = self.idle_writes_of(record).any(|write| write.fields.is_some());
+        is_heartbeat && self.is_pending(record, field) && !self.is_updated_when_idle(record, field)
     }
 
     pub(super) fn is_generated(&self, record: &Record, field: &str) -> bool {

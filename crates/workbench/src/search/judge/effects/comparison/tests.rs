@@ -92,6 +92,20 @@ fn a_generated_value_from_before_the_operation_must_stay() {
 }
 
 #[test]
+fn a_heartbeat_that_begins_after_the_operation_may_have_any_id() {
+    let reference = ["beat 7 40", "beat 8 40; order a"];
+    let [before, after] = reference.map(data);
+    let differences = |at_start| {
+        let mut noise = Noise::default();
+        noise.learn_from_idling(&after, &data("beat 8 95; order a"));
+        noise.learn_from_pending_work(Some(&data(at_start)), &before);
+        compare(reference, &noise, "beat 9 41; order a", Moment::After)
+    };
+    assert_eq!(differences(""), "");
+    assert_ne!(differences("beat 7 1"), "");
+}
+
+#[test]
 fn a_sequence_is_noise_and_a_counter_is_not() {
     let reference = ["", "order 1 book; visits 1"];
     let second = ["order 1 book; visits 1", "order 1 book; order 2 book; visits 2"];

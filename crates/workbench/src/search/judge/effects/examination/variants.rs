@@ -49,13 +49,8 @@ impl Examination<'_, '_> {
         first: [&Data; 2],
         wait: Wait,
     ) -> Result<(), Stop> {
-        if self.usual_plan.test_options().runs_once || !self.run.earlier.is_empty() {
-            return Ok(());
-        }
-        let plan = Plan { operations: Some(vec![execution(0); 2]), ..self.usual_plan.clone() };
-        let plan = Plan { time_limit: plan.time_limit + self.encounter.usual.end, ..plan };
-        if let Some(before) = self.read_variant(&plan, 1, Some(step), wait)?
-            && let Some(after) = self.read_variant(&plan, 1, None, wait)?
+        if let Some(before) = self.read_repetition(Some(step), wait)?
+            && let Some(after) = self.read_repetition(None, wait)?
         {
             noise.learn_from_repetition(first, [&before, &after]);
         }
@@ -68,12 +63,29 @@ impl Examination<'_, '_> {
         noise: &mut Noise,
         step: usize,
         before: &Data,
+        wait: Wait,
     ) -> Result<(), Stop> {
-        if noise.has_generated_fields() || noise.has_idle_writes() {
-            let replay = self.replay(self.cut_before(step), Wait::None)?;
-            noise.learn_from_pending_work(readings::data(&replay).as_ref(), before);
+        let at_start = readings::data(&*self.replay(self.cut_before(step), Wait::None)?);
+        noise.learn_from_pending_work(at_start.as_ref(), before);
+
+        // That work may take numbers from a sequence too.
+        if let Some(at_start) = at_start.filter(|_| noise.has_pending_work())
+            && let Some(start) = self.read_repetition(Some(step), Wait::None)?
+            && let Some(end) = self.read_repetition(Some(step), wait)?
+        {
+            noise.learn_from_repetition([&at_start, before], [&start, &end]);
         }
         Ok(())
+    }
+
+    /// Like `read_variant`, in a second execution of the test.
+    fn read_repetition(&mut self, step: Option<usize>, wait: Wait) -> Result<Option<Data>, Stop> {
+        if self.usual_plan.test_options().runs_once || !self.run.earlier.is_empty() {
+            return Ok(None);
+        }
+        let plan = Plan { operations: Some(vec![execution(0); 2]), ..self.usual_plan.clone() };
+        let plan = Plan { time_limit: plan.time_limit + self.encounter.usual.end, ..plan };
+        self.read_variant(&plan, 1, step, wait)
     }
 
     /// The data before a step, or else after the operation, in one execution of another run without
