@@ -131,6 +131,11 @@ impl Scenario {
         if self.ever_has(Design::Compensation) {
             self.variations.remove(&Variation::FixedKeys);
         }
+        // Only a second execution that creates records shows which field has a sequence. The manual
+        // lists this limitation.
+        if self.has(Variation::FixedKeys) && !self.has(Variation::Flush) {
+            self.variations.remove(&Variation::SequenceIds);
+        }
         if self.has(Variation::Savepoints) {
             self.variations.insert(Variation::Heartbeat);
         }

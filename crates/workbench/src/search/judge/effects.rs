@@ -23,6 +23,7 @@ mod writes;
 
 use std::time::Duration;
 
+pub(super) use self::operation::is_preparing;
 use super::baselines::Baselines;
 use super::runs::{Abort, Runs};
 use crate::executor::ExecuteError;

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use super::baselines::Baselines;
 use super::changes::FailedRun;
-use super::effects::{Anomaly, FaultedRun, examine};
+use super::effects::{Anomaly, FaultedRun, examine, is_preparing};
 use super::likeness::likeness;
 use super::reasoning::{ControlRuns, Disturbance, Experiment, Reaction, Situation, decide};
 use super::runs::{Abort, Change, Runs};
@@ -78,7 +78,9 @@ impl ControlRuns for Experiments<'_, '_> {
             is_repeated: self.failed.is_repeated(),
             is_fixture: in_flight.is_some_and(|request| {
                 !replay.nodes.contains(&request.src)
-                    && bypassed_stores(&replay.hosts(), &account.exchanges).contains(&request.dest)
+                    && (bypassed_stores(&replay.hosts(), &account.exchanges)
+                        .contains(&request.dest)
+                        || request.dest != request.src && is_preparing(account, case, request.at))
             }),
             has_failed_request: failure.has_failed_request(),
             may_be_honest: failure.may_be_honest(),

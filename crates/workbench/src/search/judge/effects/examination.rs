@@ -15,7 +15,7 @@ use super::comparison::{Mismatch, Moment, Reference};
 use super::data::Data;
 use super::encounter::{Answer, Encounter, case_at};
 use super::noise::Noise;
-use super::operation::{Layout, Operation, Steps};
+use super::operation::{Layout, Operation, Steps, is_preparing};
 use super::readings::{self, Cut, Wait};
 use super::{Anomaly, Examined, FaultedRun, Stop};
 use crate::plan::Plan;
@@ -102,8 +102,10 @@ pub(super) fn examine(
         return Err(gap.into());
     }
     let receiver = &encounter.request().exchange.request.dest;
-    if encounter.is_disturbed() && bypassed_stores(&hosts, &usual_run.exchanges).contains(receiver)
-    {
+    let is_fixture = bypassed_stores(&hosts, &usual_run.exchanges).contains(receiver)
+        || encounter.is_direct(&stores)
+            && case_at(usual_run, start).is_some_and(|case| is_preparing(usual_run, case, start));
+    if is_fixture && encounter.is_disturbed() {
         return Err(Gap::Fixture.into());
     }
 

@@ -68,6 +68,17 @@ impl Layout {
     }
 }
 
+/// Whether a case has yet to send its first request to an application in the test. Until then, its
+/// requests to a store only prepare the data.
+pub(in crate::search::judge) fn is_preparing(
+    run: &Account,
+    case: &CaseRun,
+    time: Duration,
+) -> bool {
+    Layout::of(run, case, time) == Layout::Remote
+        && Layout::of(run, case, case.period.end) == Layout::Embedded
+}
+
 /// The ports of the test's host that an application there calls while it answers the test.
 pub(super) fn mock_ports(exchanges: &[Exchange]) -> Vec<u16> {
     let own = Vec::from_iter(exchanges.iter().filter(|exchange| is_own(&exchange.request)));
