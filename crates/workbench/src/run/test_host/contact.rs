@@ -347,6 +347,8 @@ impl Contact {
         }
         link.is_broken |= has_failed;
         self.has_lost_own_reply |= has_failed && link.is_own && link.asked_at.is_some();
+        // The application there may have had no chance to call a server.
+        self.is_made |= self.has_lost_own_reply;
         if has_failed && !link.is_of_application {
             self.failures.push(link.failure(now));
         }

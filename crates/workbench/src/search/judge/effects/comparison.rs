@@ -174,10 +174,12 @@ impl TableComparison<'_> {
     /// Why a field may differ without a fault, if it may.
     fn variation(&self, actual: &Record, expected: &Record, field: &str) -> Option<Variation> {
         let (value, usual) = (actual.get(field), expected.get(field));
-        if self.clock.is_only_timing(value, usual) {
+        let before = self.change.earlier.get(expected).map(|record| record.get(field));
+        let is_extended_again = self.moment == Moment::After
+            && before.is_some_and(|before| self.clock.is_extended_again(value, usual, before));
+        if self.clock.is_only_timing(value, usual) && !is_extended_again {
             return Some(Variation::Time);
         }
-        let before = self.change.earlier.get(expected).map(|record| record.get(field));
         let has_earlier_number = before.and_then(values::number).is_some();
         if self.noise.is_updated_when_idle(expected, field) {
             // Both readings without the fault have had the same idle time, so their difference is

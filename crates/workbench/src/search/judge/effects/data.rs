@@ -57,6 +57,11 @@ impl Data {
         tables
     }
 
+    /// The same reading, in which a time may differ only by a short delay.
+    pub(super) fn with_strict_clock(&self) -> Self {
+        Self { clock: self.clock.strict(), ..self.clone() }
+    }
+
     /// The names of the tables that have more records than in a `later` reading.
     pub(super) fn tables_with_more_than(
         &self,

@@ -93,7 +93,9 @@ pub(super) fn examine(
         return Err(Abort::Diverged.into());
     }
 
-    let (parts, layout) = (&baselines.parts(run.plan, runs)?, Layout::of(usual_run, case, start));
+    let usual_case = case_at(usual_run, start).ok_or(Gap::NoOperation)?;
+    let layout = Layout::of(usual_run, usual_case, start);
+    let parts = &baselines.parts(run.plan, runs)?;
     let steps = |run| Steps::of(run, case.execution.index, layout, parts).ok_or(Gap::NoOperation);
     let (usual, actual) = (steps(usual_run)?, steps(run.account)?);
     let operation = Operation::find(&usual, &actual, start, case).ok_or(Gap::NoOperation)?;
@@ -103,8 +105,7 @@ pub(super) fn examine(
     }
     let receiver = &encounter.request().exchange.request.dest;
     let is_fixture = bypassed_stores(&hosts, &usual_run.exchanges).contains(receiver)
-        || encounter.is_direct(&stores)
-            && case_at(usual_run, start).is_some_and(|case| is_preparing(usual_run, case, start));
+        || encounter.is_direct(&stores) && is_preparing(usual_run, usual_case, start);
     if is_fixture && encounter.is_disturbed() {
         return Err(Gap::Fixture.into());
     }
@@ -173,7 +174,10 @@ impl Examination<'_, '_> {
     /// `None` if the data is right. Learns about the noise only as much as that takes.
     fn compare(&mut self, wait: Wait, noise: &mut Noise) -> Result<Option<Finding>, Stop> {
         let (actual, after) = (self.read_faulted(wait)?, self.read(self.cut_after(), wait)?);
-        if self.accepts(Reference::new(&after, &after, noise).compare(&actual, Moment::After)) {
+
+        // Only the earlier data tells a long delay from a deadline that was extended twice.
+        let prompt = actual.with_strict_clock();
+        if self.accepts(Reference::new(&after, &after, noise).compare(&prompt, Moment::After)) {
             return Ok(None);
         }
         let mut step = self.encounter.operation.usual.start;
@@ -278,9 +282,8 @@ impl Examination<'_, '_> {
         noise: &Noise,
         wait: Wait,
     ) -> Result<Option<(usize, Data)>, Stop> {
-        let changes =
-            |old| Reference::new(old, after, noise).compare(old, Moment::After).differences;
-        let own = changes(before);
+        let reference = Reference::new(before, after, noise);
+        let own = reference.compare(&before.with_strict_clock(), Moment::After).differences;
         // What an operation leaves behind when it fails is its own, in any table.
         let is_write = !own.is_empty() || self.encounter.has_commit(self.usual_run);
         if is_related(&own, differences) || is_write && self.answer == Answer::Failed {
@@ -324,10 +327,12 @@ impl Examination<'_, '_> {
         }
         let replays =
             [self.faulted_replay(Wait::None)?, self.replay(self.cut_before(step), Wait::None)?];
-        let [Some(actual), Some(before)] = replays.map(|it| readings::data(&it)) else {
+        let [Some(mut actual), Some(before)] = replays.map(|it| readings::data(&it)) else {
             return Ok(None);
         };
 
+        // Work is still in progress, so a time may be that of another step, such as a lease.
+        actual.clock.elapsed = Duration::MAX;
         let reference = Reference::new(&before, &after, &noise);
         let mut differences = reference.compare(&actual, Moment::After).differences;
         differences.retain(|it| {

@@ -77,7 +77,10 @@ impl Noise {
                 && own.old.is_empty() == other.old.is_empty()
             {
                 let before = varying_fields(&own.old, &other.old, clock);
-                let after = varying_fields(&own.new, &other.new, clock);
+                let mut after = varying_fields(&own.new, &other.new, clock);
+                // The backlog of the first execution may leave another status in the second.
+                let has_digit = |value: &str| value.contains(|it: char| it.is_ascii_digit());
+                after.retain(|(_, name)| own.new.iter().any(|record| has_digit(record.get(name))));
                 self.generated.extend(&(&after - &before) - &self.inputs);
             }
         }
@@ -87,11 +90,21 @@ impl Noise {
     pub(super) fn learn_from_idling(&mut self, earlier: &Data, later: &Data) {
         for mut sides in later.since(earlier, &self.random_words).into_values() {
             let pairs = sides.take_pairs(|_, _| true);
-            let updates = pairs.into_iter().map(|(new, old)| {
+            let mut updates = Vec::new();
+            for (new, old) in pairs {
+                // A word that changes, such as a status, shows the progress of a slow job.
+                let may_be_heartbeat = |name: &str| {
+                    let value = new.get(name);
+                    values::number(value).or(later.clock.time(value)).is_some()
+                        || self.is_generated(&new, name)
+                };
                 let fields = BTreeSet::from_iter(new.differing_fields(&old).map(str::to_owned));
-                (new, Some(fields))
-            });
-            for (mut like, fields) in updates.chain(sides.new.into_iter().map(|it| (it, None))) {
+                if fields.iter().all(|name| may_be_heartbeat(name)) {
+                    updates.push((new, Some(fields)));
+                }
+            }
+            let additions = sides.new.into_iter().map(|record| (record, None));
+            for (mut like, fields) in updates.into_iter().chain(additions) {
                 like.fields.retain(|name, value| {
                     let is_changing = self.generated.contains(&(like.table.clone(), name.clone()))
                         || fields.iter().any(|it| it.contains(name));

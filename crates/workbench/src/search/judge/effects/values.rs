@@ -10,6 +10,8 @@ use jiff::tz::TimeZone;
 const MAX_DISTANCE_S: f64 = 3e8;
 /// Smaller numbers are no times, even if the clock is set to 1970.
 const MIN_UNIX_TIME_S: f64 = 1e8;
+/// A delay may happen to equal a shorter step, if times are in whole seconds.
+const MIN_EXTENSION_S: f64 = 30.0;
 
 /// The clock of the stores when their data was read.
 #[derive(Debug, Clone, Copy)]
@@ -44,6 +46,21 @@ impl Clock {
         let (now, elapsed) = (self.now.as_secs_f64(), self.elapsed.as_secs_f64());
         let is_present = (now - elapsed..=now).contains(&one.max(other));
         is_present || (one - other).abs() <= elapsed
+    }
+
+    /// The clock that excuses no delay as long as an extension.
+    pub(super) fn strict(self) -> Self {
+        Self { elapsed: self.elapsed.min(Duration::from_secs_f64(MIN_EXTENSION_S - 1.0)), ..self }
+    }
+
+    /// Whether a deadline has made its usual step from `before` exactly twice, or more often.
+    pub(super) fn is_extended_again(self, actual: &str, usual: &str, before: &str) -> bool {
+        let [Some(actual), Some(usual), Some(before)] =
+            [actual, usual, before].map(|it| self.time(it))
+        else {
+            return false;
+        };
+        usual - before >= MIN_EXTENSION_S && is_multiple(actual, usual, Some(before))
     }
 }
 

@@ -43,6 +43,12 @@ fn a_difference_says_what_became_of_the_usual_change() {
             (["sum 100", "sum 90"], "sum 100", "`sum.2` is not updated"),
             (["", "order:7 25"], "order:7 0", "`order:*.2` has another value"),
             (["", "seen 1699999900"], "seen 1699999910", ""),
+            (["until 1700000060", "until 1700000120"], "until 1700000121", ""),
+            (
+                ["until 1700000060", "until 1700000120"],
+                "until 1700000180",
+                "`until.2` has changed more than once",
+            ),
             (["", "until 1700003600"], "until 1700007200", "`until.2` has changed more than once"),
         ],
     );
@@ -103,6 +109,16 @@ fn a_heartbeat_that_begins_after_the_operation_may_have_any_id() {
     };
     assert_eq!(differences(""), "");
     assert_ne!(differences("beat 7 1"), "");
+}
+
+#[test]
+fn the_late_progress_of_a_job_is_no_noise() {
+    let reference = ["", "job done 1; job running 2"];
+    let mut noise = Noise::default();
+    let [before, after] = reference.map(data);
+    noise.learn_from_idling(&after, &data("job done 1; job done 2"));
+    noise.learn_from_repetition([&before, &after], [&before, &data("job queued 1; job queued 2")]);
+    assert_rows(&noise, &[(reference, "job done 1; job queued 2", "`job.2` has another value")]);
 }
 
 #[test]
