@@ -194,7 +194,8 @@ impl Analysis {
             Event::Finishing => self.push(Input::FinalPhase),
             Event::Ready { after } => self.run.ready_at = *after,
             Event::StartFailed { hint } => self.run.start_hint = *hint,
-            Event::CasesFailed(failures) => {
+            // The constant keeps these rules out of the playground's download.
+            Event::CasesFailed(failures) if glomers_world::HAS_SUPERVISOR => {
                 self.push(Input::Rulings(rule_without_runs(&self.run.plan, failures)));
             }
             Event::Ended(account) => self.run.account = (*account).clone(),
