@@ -9,14 +9,14 @@ use super::trial::{Action, ERRORS_OF_LEAK, Pass, Trial};
 use crate::plan::cluster_file::TEST;
 use crate::plan::service::{Point, PointKind, Survey};
 use crate::plan::{Plan, PlannedHost};
-use crate::run::requests::transactions::{SEPARATOR, is_commit};
+use crate::run::requests::transactions::is_commit;
 use crate::run::requests::{MIN_WAIT, name};
 
 /// The order of the faults at one point, on the scale of the penalties for points.
 const RANKS: [usize; 8] = [0, 0, 1, 4, 8, 10, 12, 12];
 
-/// The commands that add a record each time. A repeated one always shows in the data.
-const APPENDS: [&str; 4] = ["INSERT", "LPUSH", "RPUSH", "XADD"];
+/// The commands that add a record each time, since no unique key can reject their repetition.
+const APPENDS: [&str; 3] = ["LPUSH", "RPUSH", "XADD"];
 
 /// A script has a line for each loss, so only this many kinds of requests are lost repeatedly.
 const MAX_REPEATED_REQUESTS: usize = 24;
@@ -193,8 +193,7 @@ fn work_of(point: &Point) -> (&NodeId, &Option<String>) {
 }
 
 fn is_append(point: &Point) -> bool {
-    let writes = point.context.after.as_deref().unwrap_or(&point.words);
-    let mut commands = writes.split(SEPARATOR).filter_map(|write| name::pieces(write).next());
+    let mut commands = name::commands(&point.words);
     commands.any(|command| APPENDS.iter().any(|append| command.eq_ignore_ascii_case(append)))
 }
 

@@ -26,8 +26,8 @@ use crate::run::requests::bypass::bypassed_stores;
 use crate::search::judge::baselines::{Baselines, FixedParts, observing, without_fault};
 use crate::search::judge::runs::{Abort, Runs};
 
-/// A difference that outlasts `REPAIR_TIME` gets this long in all. A queue may have to expire a lease, find the
-/// job and back off before it retries.
+/// A difference that outlasts `REPAIR_TIME` gets this long in all. A queue may have to expire a
+/// lease, find the job and back off before it retries.
 const LATE_REPAIR_TIME: Duration = Duration::from_secs(290);
 /// Work in the background is traced to one of this many earlier requests.
 const MAX_EARLIER_STEPS: usize = 4;
