@@ -163,7 +163,7 @@ impl Flaw {
                  `faults` allow no kill."
             }
             Self::ShortWait => {
-                "The application runs in the test, which stops waiting for it within two minutes. \
+                "The application runs in the test, which stops waiting for it too soon. \
                  It may repair the data later."
             }
             Self::StateFailed => "This is only a suspicion, because `state` has failed or waited.",

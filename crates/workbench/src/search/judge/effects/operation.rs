@@ -14,6 +14,10 @@ use crate::run::requests::{Entry, Exchange, Status, name};
 use crate::run::test_host::CaseRun;
 use crate::search::judge::baselines::FixedParts;
 
+/// A case that retries waits at least this long before it ends. On the test's own host, the next
+/// case may send its request before the launcher has read that end.
+const MIN_ROUND_TRIP: Duration = Duration::from_micros(50);
+
 /// Where the application runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Layout {
@@ -57,9 +61,12 @@ impl Layout {
             let later = run.exchanges[index + 1..].iter().map(|exchange| &exchange.request);
             is_own(&own.request) && later.take_while(|it| it.at < replied_at).any(is_call)
         };
-        let mut requests = run.exchanges.iter().map(|exchange| &exchange.request);
-        let has_begun =
-            requests.any(|it| is_own(it) && (case.period.start..until).contains(&it.at));
+
+        // The start of a case is only an estimate, so a request that is in flight then counts too.
+        let has_begun = run.exchanges.iter().any(|Exchange { request, reply, .. }| {
+            let end = reply.map_or(request.at, |reply| reply.sent_at);
+            is_own(request) && request.at < until && case.period.start <= end
+        });
         if has_begun && run.exchanges.iter().enumerate().any(is_served) {
             Self::Embedded
         } else {
@@ -207,7 +214,7 @@ impl Operation {
             is_undisturbed && step.exchange.status().is_some() || has_succeeded(step, own)
         });
         for (position, step) in actual.all.iter().enumerate().skip(first_end) {
-            if is_done || step.at() > case.period.end {
+            if is_done || step.at() + MIN_ROUND_TRIP > case.period.end {
                 break;
             }
             let Some(first) = own.iter().find(|first| first.is_like(step)) else { continue };

@@ -55,6 +55,20 @@ fn a_retry_lasts_until_the_test_rejoins_its_usual_requests() {
 #[test]
 fn the_request_of_the_next_case_is_no_retry() {
     assert_eq!(end_of_first("pay get pay get", "pay! pay get", 0), (1, false));
+    assert_eq!(end_of_first("pay get pay get", "pay! pay get", 1), (1, false));
+}
+
+#[test]
+fn a_request_in_flight_at_the_estimated_start_of_a_case_shows_its_layout() {
+    let mut all = exchanges("pay insert");
+    (all[0].request.src, all[0].request.dest) = (TEST.into(), TEST.into());
+    all[0].reply.as_mut().unwrap().sent_at = Duration::from_secs(2);
+    all[1].request.src = TEST.into();
+    let run = Account { exchanges: all, ..Account::default() };
+
+    let layout = |start| Layout::of(&run, &passed_case("a", start..Duration::MAX), Duration::MAX);
+    assert_eq!(layout(Duration::from_micros(6)), Layout::Embedded);
+    assert_eq!(layout(Duration::from_secs(3)), Layout::Remote);
 }
 
 #[test]
