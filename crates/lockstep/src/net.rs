@@ -53,6 +53,8 @@ pub struct Network {
     pub(crate) hosts: Vec<(String, Ipv4Addr)>,
     pub(crate) is_container: bool,
     pub(crate) forwards_localhost: bool,
+    /// The TCP ports of `localhost` that it forwards in any case.
+    pub(crate) published_ports: Vec<u16>,
     pub(crate) asks_name_server: bool,
 }
 
@@ -66,6 +68,7 @@ impl Network {
             hosts: Vec::new(),
             is_container: false,
             forwards_localhost: false,
+            published_ports: Vec::new(),
             asks_name_server: false,
         }
     }

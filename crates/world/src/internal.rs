@@ -3,6 +3,7 @@
 mod in_process;
 
 pub use glomers_lockstep::internal::call_log::LoggedCall;
+pub use glomers_lockstep::internal::host::Miss;
 pub use glomers_lockstep::internal::{
     data_files, folders, neighbors, plain_path, stalls, used_files,
 };
@@ -17,11 +18,12 @@ pub use crate::preparation::shim::behind_shim;
 pub use crate::program::memory_fault::is_memory_fault;
 pub use crate::records::Payload;
 pub use crate::secrets::Secrets;
+pub use crate::transport::PublishedPort;
 pub use crate::world::hardware::{
     discarded_files, fail_change, file_changes, recovered_files, surroundings, thaw,
 };
 pub use crate::world::machines::{
-    connection, hold_connection, reset_connection, withhold_own_requests,
+    connection, hold_connection, misses, publish_ports, reset_connection, withhold_own_requests,
 };
 pub use crate::world::stalls::take_census;
 pub use crate::world::work::work;

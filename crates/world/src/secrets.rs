@@ -57,7 +57,12 @@ impl Secrets {
     fn add(&mut self, secret: &str) {
         let is_word = secret.len() <= MAX_WORD_BYTES
             && (secret.bytes().all(|it| it.is_ascii_lowercase()) || secret.parse::<u64>().is_ok());
-        if secret.len() >= MIN_BYTES && !is_word && !self.0.iter().any(|it| it == secret) {
+        let is_stand_in = secret.as_bytes().windows(2).all(|pair| pair[0] == pair[1]);
+        if secret.len() >= MIN_BYTES
+            && !is_word
+            && !is_stand_in
+            && !self.0.iter().any(|it| it == secret)
+        {
             // Masking a part of a longer credential first would leave the rest of it.
             let index = self.0.partition_point(|other| other.len() >= secret.len());
             self.0.insert(index, secret.to_owned());
@@ -71,9 +76,14 @@ impl Secrets {
 
     /// Overwrites each credential with asterisks.
     pub fn mask(&self, text: &mut [u8]) {
+        self.mask_with(b'*', text);
+    }
+
+    /// Overwrites each credential with this byte.
+    pub fn mask_with(&self, filler: u8, text: &mut [u8]) {
         for secret in &self.0 {
             for start in Vec::from_iter(memmem::find_iter(text, secret)) {
-                text[start..start + secret.len()].fill(b'*');
+                text[start..start + secret.len()].fill(filler);
             }
         }
     }

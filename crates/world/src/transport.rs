@@ -5,7 +5,8 @@
 //! not the packets: each direction of a connection is a queue, whose first segment waits until the
 //! network's rules let it pass.
 //!
-//! - `machines`: addresses and host names; `localhost`: the ports that are published to a test.
+//! - `machines`: addresses and host names; `localhost`: the published ports.
+//! - `misses`: the attempts that have reached no machine.
 //! - `stream`: the state of one connection; `loopback`: those of a test to its own listeners.
 //! - `sending`: turns a program's calls into segments; `transit`: when a segment passes;
 //!   `receiving`: hands segments to sockets.
@@ -17,6 +18,7 @@ mod failures;
 mod localhost;
 mod loopback;
 mod machines;
+mod misses;
 mod receiving;
 mod sending;
 mod stream;
@@ -30,9 +32,11 @@ use glomers_lockstep::net::ConnectionId;
 use glomers_node::{NodeId, Random, Time};
 
 use self::datagrams::Datagrams;
+pub use self::localhost::PublishedPort;
 use self::localhost::{Attempt, Localhost};
 use self::machines::Machines;
 pub use self::machines::{MAX_TCP_NODES, client_name, machine_of_client, node_address};
+use self::misses::Misses;
 use self::stream::{EndState, Stream};
 use crate::connection::{ConnectionEvent, Side};
 use crate::host::Host;
@@ -75,6 +79,7 @@ impl TcpOptions {
 pub(crate) struct Transport {
     pub(crate) machines: Machines,
     pub(crate) localhost: Localhost,
+    misses: Misses,
     /// The connections that have a socket at one end at least, by number.
     streams: BTreeMap<u64, Box<Stream>>,
     next_number: u64,
@@ -135,6 +140,7 @@ impl Transport {
                 options.test.as_ref(),
             ),
             localhost: Localhost::new(options.localhost.clone()),
+            misses: Misses::new(),
             streams: BTreeMap::new(),
             next_number: 0,
             sockets: BTreeMap::new(),

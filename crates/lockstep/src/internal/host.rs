@@ -1,9 +1,10 @@
 //! A program as one host among the others of a run.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 
 use crate::Program;
-use crate::net::ConnectionId;
+use crate::net::{ConnectionId, Network};
 
 /// Behavior that a [`Program`] lacks by default.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -30,6 +31,24 @@ impl Features {
     }
 }
 
+/// Passes the connections to these ports of `localhost` to the caller, unless the machine serves
+/// the port itself.
+#[must_use]
+pub fn with_published_ports(network: Network, published_ports: Vec<u16>) -> Network {
+    Network { published_ports, ..network }
+}
+
+/// An attempt to reach a server that has failed before any traffic left the machine.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Miss {
+    /// The name server does not know this name.
+    UnknownName(String),
+    /// Nothing listens on this port of a loopback address.
+    ClosedPort(u16),
+    /// No machine has this address.
+    NoRoute(SocketAddr),
+}
+
 /// What a run needs from the [`Process`](crate::Process) of a host.
 pub trait Hosting {
     /// Whether it has volumes, and [watches](Features::watches_volumes) them.
@@ -45,4 +64,7 @@ pub trait Hosting {
     /// Call it after [`take_socket_events`](crate::Process::take_socket_events), which has a
     /// `Connect` for each of them. Unlike any other, such a connection is already established.
     fn take_loopback_pairs(&mut self) -> BTreeMap<ConnectionId, ConnectionId>;
+
+    /// Its misses since the last call, without repetitions.
+    fn take_misses(&mut self) -> Vec<Miss>;
 }

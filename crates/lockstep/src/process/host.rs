@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Process;
-use crate::internal::host::Hosting;
+use crate::internal::host::{Hosting, Miss};
 use crate::net::ConnectionId;
 
 impl Hosting for Process {
@@ -24,5 +24,12 @@ impl Hosting for Process {
         return self.tree.take_loopback_pairs();
         #[cfg(not(supervisor))]
         BTreeMap::new()
+    }
+
+    fn take_misses(&mut self) -> Vec<Miss> {
+        #[cfg(supervisor)]
+        return self.tree.take_misses();
+        #[cfg(not(supervisor))]
+        Vec::new()
     }
 }

@@ -1,4 +1,5 @@
-//! Published ports: `localhost` leads a test to the one machine that serves a port.
+//! Published ports: `localhost` leads a test to the one machine that serves a port, and every
+//! machine to those that are [declared](PublishedPort).
 //!
 //! A machine serves a port from the time that it first listens there, also while it is down. After
 //! the translation here, the traffic is the same as if the test had used that machine's name.
@@ -7,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 use glomers_lockstep::Process;
+use glomers_lockstep::internal::host::Miss;
 use glomers_lockstep::net::{ConnectionError, ConnectionId, Datagram, Port, ServedPorts};
 use glomers_node::{NodeId, Time};
 use glomers_protocol::text::list;
@@ -20,8 +22,20 @@ use crate::network::MIN_SEGMENT_LATENCY;
 /// How many hosts a message lists.
 const MAX_LISTED: usize = 4;
 
+/// A TCP port of `localhost` that leads every machine to one of them.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PublishedPort {
+    /// The port of `localhost`.
+    pub port: u16,
+    /// The machine that it leads to.
+    pub node: NodeId,
+    /// The port there.
+    pub target: u16,
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Localhost {
+    pub(crate) declared: Vec<PublishedPort>,
     preferred: Vec<NodeId>,
     /// A port keeps the machine that it first led to.
     published: BTreeMap<Port, MachineIndex>,
@@ -54,8 +68,24 @@ impl Localhost {
 }
 
 impl Stack<'_> {
+    /// The machine and the port that a host's connection to an address reaches.
+    pub(super) fn acceptor(
+        &mut self,
+        host: HostIndex,
+        remote: SocketAddrV4,
+    ) -> Option<(MachineIndex, u16)> {
+        let is_localhost = *remote.ip() == Ipv4Addr::LOCALHOST;
+        let mut declared = self.transport.localhost.declared.iter().filter(|_| is_localhost);
+        if let Some(PublishedPort { node, target, .. }) =
+            declared.find(|it| it.port == remote.port())
+        {
+            return Some((self.transport.machines.named(node)?, *target));
+        }
+        Some((self.destination(host, *remote.ip(), Port::Tcp(remote.port()))?, remote.port()))
+    }
+
     /// The machine that a host reaches at a port of an address.
-    pub(super) fn destination(
+    fn destination(
         &mut self,
         host: HostIndex,
         address: Ipv4Addr,
@@ -136,6 +166,7 @@ impl Stack<'_> {
             (None, []) => {
                 if let (Port::Tcp(port), []) = (port, &unreachable[..]) {
                     self.transport.localhost.last_refusal = Some((self.now, port));
+                    self.record_miss(test, Miss::ClosedPort(port));
                 }
                 unreachable.first().map(|&(index, _)| index)
             }

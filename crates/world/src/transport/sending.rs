@@ -4,7 +4,7 @@ use std::net::SocketAddrV4;
 use std::time::Duration;
 
 use glomers_lockstep::internal::host::Hosting;
-use glomers_lockstep::net::{ConnectionId, Port, SocketEvent};
+use glomers_lockstep::net::{ConnectionId, SocketEvent};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::Stack;
@@ -28,6 +28,9 @@ impl Stack<'_> {
         let Some(process) = self.hosts[host.slot()].lockstep_mut() else { return };
         let (events, datagrams) = (process.take_socket_events(), process.take_datagrams());
         let loopback_pairs = process.take_loopback_pairs();
+        for miss in process.take_misses() {
+            self.record_miss(host, miss);
+        }
         for datagram in datagrams {
             self.send_datagram(host, datagram);
         }
@@ -52,12 +55,12 @@ impl Stack<'_> {
         local: SocketAddrV4,
         remote: SocketAddrV4,
     ) {
-        let to = self.destination(host, *remote.ip(), Port::Tcp(remote.port()));
+        let to = self.acceptor(host, remote);
         let machines = &self.transport.machines;
-        let Some((from, to)) = machines.running(host).zip(to) else {
+        let Some((from, (to, port))) = machines.running(host).zip(to) else {
             return self.refuse(host, Attempt::Connection(id));
         };
-        let mut stream = self.open(from, local, to, remote.port());
+        let mut stream = self.open(from, local, to, port);
         self.set_state(&mut stream, Side::Initiator, EndState::Connecting(host, id));
         self.send(&mut stream, Side::Initiator, Payload::Syn);
         self.watch_connect(&stream);

@@ -5,6 +5,7 @@ use std::io;
 use std::net::SocketAddrV4;
 
 use glomers_lockstep::Process;
+use glomers_lockstep::internal::host::{Miss, with_published_ports};
 use glomers_lockstep::net::Network;
 use glomers_node::{CrashLoss, NodeId, Time};
 
@@ -15,7 +16,7 @@ use crate::lockstep::Purpose;
 use crate::network::{ConnectionStatistics, RuleId};
 use crate::program::{HostSpec, SpawnError};
 use crate::records::Payload;
-use crate::transport::{MAX_TCP_NODES, Stack, TcpOptions, Transport, client_name};
+use crate::transport::{MAX_TCP_NODES, PublishedPort, Stack, TcpOptions, Transport, client_name};
 use crate::world::World;
 use crate::world::turn::Timer;
 
@@ -39,6 +40,18 @@ pub fn hold_connection(world: &mut World, number: u64, from: Side, rule: RuleId)
 /// has such connections. Those to the `spared_ports` keep working.
 pub fn withhold_own_requests(world: &mut World, host: HostIndex, spared_ports: &[u16]) {
     world.with_transport(|stack| stack.withhold_own_requests(host, spared_ports));
+}
+
+/// Declares the ports of `localhost` for the machines that start from now on.
+pub fn publish_ports(world: &mut World, ports: Vec<PublishedPort>) {
+    if let Some(transport) = &mut world.transport {
+        transport.localhost.declared = ports;
+    }
+}
+
+/// The latest attempts to reach a server that have failed without any traffic, in their order.
+pub fn misses(world: &mut World) -> Vec<(Time, NodeId, Miss)> {
+    world.with_transport(|stack| stack.misses()).unwrap_or_default()
 }
 
 impl World {
@@ -184,7 +197,10 @@ impl World {
             None if purpose != Purpose::Machine => return Ok(None),
             None => "a machine needs a world with TCP enabled".to_owned(),
             Some(transport) => match transport.machines.network_of(id) {
-                Some(network) => return Ok(Some(network)),
+                Some(network) => {
+                    let ports = transport.localhost.declared.iter().map(|it| it.port);
+                    return Ok(Some(with_published_ports(network, ports.collect())));
+                }
                 None => format!(
                     "it has no address on the simulated network, which is limited to the first \
                      {MAX_TCP_NODES} nodes that were declared at the start"

@@ -13,6 +13,7 @@ use rustix::process::{Resource, getrlimit};
 
 use super::{family, idle, stalls};
 use crate::error::{StartError, StepError};
+use crate::internal::host::Miss;
 use crate::internal::losses::Loss;
 use crate::linux::calls::table::filter_for;
 use crate::linux::kernel::affinity::SharedCpu;
@@ -291,6 +292,10 @@ impl Tree {
 
     pub(crate) fn take_loopback_pairs(&mut self) -> BTreeMap<ConnectionId, ConnectionId> {
         self.net.as_mut().map(Stack::take_loopback_pairs).unwrap_or_default()
+    }
+
+    pub(crate) fn take_misses(&mut self) -> Vec<Miss> {
+        self.net.as_mut().map(|stack| std::mem::take(&mut stack.misses)).unwrap_or_default()
     }
 
     pub(crate) fn served_ports(&self) -> ServedPorts {

@@ -5,7 +5,8 @@ use std::net::IpAddr;
 
 use simple_dns::rdata::{PTR, RData};
 use simple_dns::{
-    CLASS, Name, OPCODE, Packet, PacketFlag, QCLASS, Question, RCODE, ResourceRecord, header_buffer,
+    CLASS, Name, OPCODE, Packet, PacketFlag, QCLASS, QTYPE, Question, RCODE, ResourceRecord, TYPE,
+    header_buffer,
 };
 
 use super::host_files;
@@ -38,6 +39,13 @@ pub(super) fn answer(network: &Network, message: &[u8]) -> Option<Vec<u8>> {
         _ => RCODE::FormatError,
     };
     reply.build_bytes_vec_compressed().ok()
+}
+
+/// The name of a host that a reply denies. Other lookups, such as reverse ones, fail routinely.
+pub(super) fn unknown_name(reply: &[u8]) -> Option<String> {
+    let reply = Packet::parse(reply).ok().filter(|reply| reply.rcode() == RCODE::NameError)?;
+    let question = reply.questions.first()?;
+    matches!(question.qtype, QTYPE::TYPE(TYPE::A | TYPE::AAAA)).then(|| question.qname.to_string())
 }
 
 /// Answers the complete messages at the start of a TCP stream, and removes them. Each message
@@ -93,8 +101,6 @@ fn reverse_name(address: IpAddr) -> String {
 #[cfg(test)]
 mod tests {
     use std::net::{Ipv4Addr, Ipv6Addr};
-
-    use simple_dns::TYPE;
 
     use super::*;
 

@@ -32,6 +32,7 @@ use super::options::Options;
 use super::socket::{Connection, Inode, Phase, Route, Snapshot, Socket, State};
 use super::udp::UdpSocket;
 use super::wire::Wiring;
+use crate::internal::host::Miss;
 use crate::linux::kernel::{Id, sockets, sys};
 use crate::linux::models::rng::Rng;
 use crate::net::{
@@ -41,6 +42,8 @@ use crate::outcome::Notice;
 
 /// The number of sockets at which the closed ones are first removed.
 const MIN_SWEEP_SOCKETS: usize = 256;
+/// How many misses are kept until the caller takes them.
+const MAX_MISSES: usize = 16;
 
 #[derive(Debug)]
 pub(crate) struct Stack {
@@ -86,6 +89,8 @@ pub(crate) struct Stack {
     pub(crate) is_exhausted: bool,
     /// The limits that were reached, until the supervisor records them.
     pub(crate) notices: Vec<Notice>,
+    /// Its misses, until the caller takes them.
+    pub(crate) misses: Vec<Miss>,
 }
 
 impl Stack {
@@ -121,7 +126,14 @@ impl Stack {
             has_answered: false,
             is_exhausted: false,
             notices: Vec::new(),
+            misses: Vec::new(),
         })
+    }
+
+    fn record_miss(&mut self, miss: Miss) {
+        if self.misses.len() < MAX_MISSES && !self.misses.contains(&miss) {
+            self.misses.push(miss);
+        }
     }
 
     /// Registers a socket that the program has just created or accepted.

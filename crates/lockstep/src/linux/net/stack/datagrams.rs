@@ -8,6 +8,7 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::Stack;
+use crate::internal::host::Miss;
 use crate::linux::kernel::sockets;
 use crate::linux::net::interfaces::ETHERNET_MTU;
 use crate::linux::net::options::{
@@ -93,6 +94,9 @@ impl Stack {
         }
         if self.is_name_server(destination) {
             if let Some(reply) = dns::answer(&self.network, &bytes) {
+                if let Some(name) = dns::unknown_name(&reply) {
+                    self.record_miss(Miss::UnknownName(name));
+                }
                 let _may_be_dropped = self.enqueue_datagram(destination, source, &reply);
             }
             return Ok(true);

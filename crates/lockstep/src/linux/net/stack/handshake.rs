@@ -7,6 +7,7 @@ use std::os::fd::OwnedFd;
 use nix::errno::Errno;
 
 use super::Stack;
+use crate::internal::host::Miss;
 use crate::linux::net::socket::{Connection, Inode, Phase, Route, State};
 use crate::linux::net::wire::{self, Wire};
 use crate::net::{Arrival, ConnectionError, ConnectionId, Port, SocketEvent};
@@ -71,7 +72,8 @@ impl Stack {
         remote: SocketAddr,
         is_awaited: bool,
     ) -> nix::Result<()> {
-        self.check_reachable(remote.ip())?;
+        self.check_reachable(remote.ip())
+            .inspect_err(|_| self.record_miss(Miss::NoRoute(remote)))?;
         let (local, remote) = self.route(inode, remote)?;
         let route = if self.is_name_server(remote) {
             Route::NameServer
@@ -123,7 +125,12 @@ impl Stack {
                     self.unadmitted.insert(id);
                     self.set_timer(id, tuning.connect_timeout);
                 }
-                Err(error) => self.arrive(id, Arrival::Failure(error)),
+                Err(error) => {
+                    if remote.ip().is_loopback() {
+                        self.record_miss(Miss::ClosedPort(remote.port()));
+                    }
+                    self.arrive(id, Arrival::Failure(error));
+                }
             }
         }
     }

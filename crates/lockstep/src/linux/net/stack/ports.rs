@@ -63,7 +63,8 @@ impl Stack {
     /// Whether traffic for an address of this machine goes to the caller, because it is for
     /// `localhost` and no socket here serves its port.
     pub(super) fn is_forwarded(&mut self, address: IpAddr, port: Port) -> nix::Result<bool> {
-        if !self.network.forwards_localhost || !is_localhost(address) {
+        let is_published = self.network.published_ports.iter().any(|it| port == Port::Tcp(*it));
+        if !(self.network.forwards_localhost || is_published) || !is_localhost(address) {
             return Ok(false);
         }
         let is_served = |stack: &Stack| {
