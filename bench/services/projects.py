@@ -1,14 +1,12 @@
 """Installs the projects that the benchmark sweeps."""
 
 import os
-import re
 import shutil
 import subprocess
 import sys
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-GUIDE = HERE.parents[1] / "docs/src/own-service.md"
 
 
 def execute(folder: Path, *command: str | Path, **variables: str) -> None:
@@ -38,22 +36,12 @@ def install_express(folder: Path) -> None:
 SHOPS = {"django": install_django, "express": install_express}
 
 
-def state_of_postgresql() -> str:
-    """The key `state` with its value, as the guide has it."""
-    match = re.search(r"(?ms)^### PostgreSQL$.*?^(state = '''.*?''')$", GUIDE.read_text())
-    if not match:
-        sys.exit(f"{GUIDE} has no `state` for PostgreSQL")
-    return match[1]
-
-
-def install_shop(name: str, folder: Path, *, has_bug: bool, has_state: bool) -> None:
+def install_shop(name: str, folder: Path, *, has_bug: bool) -> None:
     shutil.copytree(HERE / name, folder, dirs_exist_ok=True)
     SHOPS[name](folder)
     cluster = (folder / "cluster.toml").read_text()
     if has_bug:
         cluster = cluster.replace('BUG = "0"', 'BUG = "1"')
-    if has_state:
-        cluster = cluster.replace("[host.db]", f"[host.db]\n{state_of_postgresql()}")
     (folder / "cluster.toml").write_text(cluster)
 
 

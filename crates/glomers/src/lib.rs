@@ -4,6 +4,7 @@
 //!
 //! - [`cli`]: resolves the command line into typed settings, runs the command, prints its results;
 //! - [`course`]: the challenges, starter projects and generated documentation;
+//! - `project`: built-in servers and test runners, and a cluster file for an existing project;
 //! - [`execution`]: runs a plan with the user's program, and records it in a run directory;
 //! - [`report`]: pictures, pages and the web server, all read back from a run directory;
 //! - [`check`]: the checkers on an existing history;
@@ -34,6 +35,7 @@ pub mod course;
 pub mod execution;
 pub mod export;
 mod platform;
+mod project;
 mod released;
 pub mod report;
 pub mod store;

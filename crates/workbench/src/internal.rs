@@ -4,11 +4,17 @@ pub use crate::plan::cases::{CaseRequest, CaseResult, CaseVerdict, Ruling};
 pub use crate::plan::cluster_file::TEST;
 pub use crate::plan::cluster_file::accepted::Accepted;
 pub use crate::plan::cluster_file::case_placeholder::CasePlaceholder;
-pub use crate::plan::cluster_file::definition::{CASE, STATE};
+pub use crate::plan::cluster_file::definition::{CASE, MIGRATE, STATE};
+pub use crate::plan::cluster_file::parse::port_pair;
+pub use crate::plan::cluster_file::template::escape_placeholders;
+pub use crate::plan::cluster_file::variables::{
+    Variables, interpolate, read_env_file, split_reference,
+};
+pub use crate::plan::cluster_file::words::split_words;
 pub use crate::plan::project::{CONFIG_FILE, project_root};
 pub use crate::plan::service::Survey;
 pub use crate::plan::suite::{
-    CaseReport, CaseStatus, GROUP_SEPARATOR, Message, SuiteEnd, SuiteReport,
+    CaseReport, CaseStatus, GROUP_SEPARATOR, Message, NESTED_CLASS_SEPARATOR, SuiteEnd, SuiteReport,
 };
 pub use crate::plan::test::TestPlan;
 pub use crate::regressions::kept_fault::KeptFault;
@@ -16,12 +22,14 @@ pub use crate::run::account::{Account, CommandTally};
 pub use crate::run::cluster::snapshots::StateLine;
 pub use crate::run::nemeses::script::length::fit_time_limit;
 pub use crate::run::replay::triggers::with_triggers;
-pub use crate::run::servers::command::TERMINATE;
+pub use crate::run::servers::command::{TERMINATE, is_executable};
 pub use crate::run::servers::folders::VOLUMES;
+pub use crate::run::servers::inspection::{Build, build, variable_names};
 pub use crate::run::servers::preparation::prepare_for;
 pub use crate::search::experiment::run_experiment_with;
 pub use crate::search::judge::{Run, judge_replay};
 pub use crate::search::service::baseline::{ProbeError, baseline};
+pub use crate::search::service::rehearsal::{COMMIT_ADVICE, Rehearsal, RehearsalEnd, rehearse};
 pub use crate::search::shrink::brief::shrink_briefly;
 pub use crate::search::sweep::acceptance::Acceptance;
 pub use crate::search::sweep::backlog::{Backlog, UnfinishedSeed};
@@ -46,11 +54,23 @@ pub use crate::verdict::effects::Untested;
 pub use crate::verdict::facts::{Check, End, Facts, Part, Policy};
 pub use crate::verdict::failure::failed_test;
 pub use crate::verdict::results::{Entry, render};
-pub use crate::workloads::test_program::checker_with_rulings;
+pub use crate::workloads::test_program::{CONTAINER_ADVICE, checker_with_rulings};
 
 /// Whether the text of the plan's cluster file has credentials in a key `env`.
 pub fn has_secrets(plan: &crate::plan::Plan) -> bool {
-    plan.cluster.as_ref().is_some_and(|file| crate::run::servers::has_secrets(file, &plan.nodes))
+    plan.cluster
+        .as_ref()
+        .is_some_and(|file| crate::run::servers::inspection::has_secrets(file, &plan.nodes))
+}
+
+/// The keys that the built-ins of a cluster file supply, as TOML.
+pub fn expansion_mut(file: &mut crate::plan::ClusterFile) -> &mut String {
+    &mut file.expansion
+}
+
+/// Gives a file the results of `prepare` and `migrate` from another one with the same stores.
+pub fn share_images(from: &crate::plan::ClusterFile, to: &mut crate::plan::ClusterFile) {
+    to.images.clone_from(&from.images);
 }
 
 /// The failure that a regression test of this run looks for, if it has one.

@@ -9,6 +9,7 @@
 //! - `rounds`: infers the structure of the nodes' protocol;
 //! - [`nemeses`]: the faults that act on the cluster;
 //! - `test_host`: follows the cases of a test program, and their requests;
+//! - `obstacles`: what has kept any host from its servers;
 //! - [`Runner`]: invokes the operations under real or virtual time, and reports each [`event`];
 //! - [`Ending`]: how the run ended, and `account`: what its faults and restarts did;
 //! - [`operation_record`]: how an operation is stored in the journal;
@@ -23,6 +24,7 @@ mod ending;
 pub mod event;
 mod lateness;
 pub mod nemeses;
+mod obstacles;
 pub mod operation_record;
 mod preparation;
 pub mod registry;

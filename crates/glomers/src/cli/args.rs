@@ -81,6 +81,7 @@ pub(super) fn gather(
     let mut sources = Sources::of_command_line(root, matches, argv);
     words::read(&mut sources, argv)?;
     config::read(root, &mut sources, directory)?;
+    words::add_default_cluster(&mut sources, directory);
     words::require_subject(&sources)?;
     runs::resolve(&mut sources, directory)?;
     ignored::discard(&mut sources);

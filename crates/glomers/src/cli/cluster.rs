@@ -1,12 +1,13 @@
-//! Loads cluster files: reads and checks them, and runs their `prepare` commands.
+//! Loads cluster files: reads, expands and checks them, and runs the commands that precede a run.
 
 use std::fs;
 use std::path::{Component, Path, PathBuf};
+use std::sync::atomic::Ordering;
 
 use glomers_protocol::NodeId;
 use glomers_protocol::text::escape;
 use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::internal::{Accepted, prepare_for};
+use glomers_workbench::internal::{self, Accepted, MIGRATE, expansion_mut, prepare_for};
 use glomers_workbench::plan::document::Mistake;
 use glomers_workbench::plan::{ClusterFile, Plan};
 use glomers_workbench::run::CheckedPlan;
@@ -17,6 +18,8 @@ use super::error::CliError;
 use super::terminal::output;
 use crate::execution::{TestError, virtual_run};
 use crate::platform::{signals, system};
+use crate::project;
+use crate::project::expansion::{Expansion, expand};
 use crate::store::run_directory::manifest::NodeProgram;
 use crate::text::{docker, shell};
 
@@ -24,27 +27,53 @@ use crate::text::{docker, shell};
 pub(super) const NODE_FAULTS: [&str; 7] =
     ["clock", "kill", "pause", "stall", "sync-failure", "sync-stall", "write-failure"];
 
+/// The file that `init` writes, and that `test` and `sweep` use if they have no other program.
+pub(super) const DEFAULT_FILE: &str = "cluster.toml";
+
+pub(super) fn require_supervisor() -> Result<(), CliError> {
+    if glomers_world::HAS_SUPERVISOR {
+        return Ok(());
+    }
+    let problem = "a cluster runs under virtual time, which requires Linux on x86-64 or arm64.";
+    let advice = docker::advice().map(|advice| format!("\n{advice}")).unwrap_or_default();
+    Err(CliError::Arguments(format!("{problem}{advice}")))
+}
+
 /// Reads a cluster file and lints it. `arguments` are for its client or test.
 pub(super) fn read(path: &Path, arguments: &[String]) -> Result<ClusterFile, CliError> {
-    if !glomers_world::HAS_SUPERVISOR {
-        let problem = "a cluster runs under virtual time, which requires Linux on x86-64 or arm64.";
-        let advice = docker::advice().map(|advice| format!("\n{advice}")).unwrap_or_default();
-        return Err(CliError::Arguments(format!("{problem}{advice}")));
-    }
+    require_supervisor()?;
     let unreadable = |cause: &dyn std::fmt::Display| {
         CliError::Arguments(format!("can't read the cluster file {}: {cause}.", shown(path)))
     };
     let text = fs::read_to_string(path).map_err(|error| unreadable(&error))?;
     let path = system::canonical(path).map_err(|error| unreadable(&error))?;
+    of_text(path, text, arguments, false)
+}
+
+/// Like [`read`], for a file at an absolute path that need not exist yet.
+pub(super) fn of_text(
+    path: PathBuf,
+    text: String,
+    arguments: &[String],
+    is_quiet: bool,
+) -> Result<ClusterFile, CliError> {
     if path.to_str().is_none() {
-        return Err(unreadable(&"its path is not valid UTF-8"));
+        let problem = "its path is not valid UTF-8";
+        return Err(CliError::Arguments(format!(
+            "can't read the cluster file {}: {problem}.",
+            shown(&path)
+        )));
     }
-    let mut file = ClusterFile::new(path, text, arguments.to_vec());
-    file.accepted = read_accepted(&file.path)?.1;
-    let invalid = |mistake| CliError::Arguments(located(&file.path, &mistake));
+    let mut file = ClusterFile::new(&path, text, arguments.to_vec());
+    let invalid = |mistake| CliError::Arguments(located(&path, &mistake));
+    let Expansion { text, mut warnings } = expand(&path, &file.text).map_err(invalid)?;
+    *expansion_mut(&mut file) = text;
+    file.accepted = read_accepted(&path)?.1;
+
     file.check_faults(&[&NODE_FAULTS[..], &LINK_FAULTS].concat(), &LINK_FAULTS).map_err(invalid)?;
-    for warning in file.lint().map_err(invalid)? {
-        output::note(&format!("warning: {}", located(&file.path, &warning)));
+    warnings.extend(file.lint().map_err(invalid)?.iter().map(|it| located(&path, it)));
+    for warning in warnings.iter().filter(|_| !is_quiet) {
+        output::note(&format!("warning: {warning}"));
     }
     Ok(file)
 }
@@ -74,8 +103,34 @@ pub(super) fn with_accepted(
     Ok(plan.with_cluster(file)?)
 }
 
-/// Checks a file for the nodes of `plan`, and runs its `prepare` commands.
+/// Runs all that precedes the first run of `plan`.
 pub(super) fn prepare(
+    file: ClusterFile,
+    plan: &Plan,
+    is_quiet: bool,
+) -> Result<ClusterFile, CliError> {
+    build(&file, is_quiet)?;
+    create_images(file, plan, is_quiet)
+}
+
+/// Runs the test's command `build`, if it has one.
+pub(super) fn build(file: &ClusterFile, is_quiet: bool) -> Result<(), CliError> {
+    let invalid = |mistake| CliError::Arguments(located(&file.path, &mistake));
+    let Some(command) = internal::build(file).map_err(invalid)? else { return Ok(()) };
+    if !is_quiet {
+        output::note("Building the tests");
+    }
+
+    let signal = signals::watch();
+    let result = project::build::run(&command, file.path.parent().unwrap_or(&file.path));
+    if signal.load(Ordering::Relaxed) != 0 {
+        return Err(ExecuteError::Canceled.into());
+    }
+    result.map_err(CliError::Arguments)
+}
+
+/// Checks a file for the nodes of `plan`, and runs its commands `prepare` and `migrate`.
+pub(super) fn create_images(
     mut file: ClusterFile,
     plan: &Plan,
     is_quiet: bool,
@@ -87,11 +142,12 @@ pub(super) fn prepare(
     let launcher = virtual_run::launcher(plan).map_err(TestError::Run)?;
     let specification = virtual_run::specification(&launcher, scratch.path(), scratch.path());
     let launcher = specification(&NodeId::from("prepare"), 0);
-    let prepared = prepare_for(plan, &mut file, &launcher, signals::watch(), &mut |server| {
-        if !is_quiet {
-            output::note(&format!("Preparing the files of {server}"));
-        }
-    });
+    let prepared =
+        prepare_for(plan, &mut file, &launcher, signals::watch(), &mut |server| match server {
+            _ if is_quiet => {}
+            MIGRATE => output::note("Running the migration"),
+            _ => output::note(&format!("Preparing the files of {server}")),
+        });
     match prepared {
         Ok(warnings) => {
             for warning in warnings {
@@ -131,6 +187,7 @@ pub(super) fn of_recording(
         ));
     }
     let mut file = ClusterFile::new(path, recorded.text.clone(), arguments.to_vec());
+    *expansion_mut(&mut file) = std::mem::take(expansion_mut(&mut recorded.clone()));
     file.accepted.clone_from(&recorded.accepted);
     Ok(file)
 }
@@ -148,7 +205,10 @@ pub(super) fn for_regression(file: &ClusterFile, folder: &Path) -> ClusterFile {
 
 /// A mistake, after the name of its file.
 fn located(path: &Path, mistake: &Mistake) -> String {
-    format!("{}, {}", shown(path), escape(&mistake.to_string()))
+    let mistake = mistake.to_string();
+    // Only the commands that install a server have lines of their own.
+    let lines = Vec::from_iter(mistake.split("\n  ").map(escape));
+    format!("{}, {}", shown(path), lines.join("\n  "))
 }
 
 fn shown(path: &Path) -> String {

@@ -8,6 +8,7 @@ mod completions;
 mod diff;
 mod explain;
 mod export;
+mod init;
 mod keep;
 mod logs;
 mod merge;
@@ -75,6 +76,16 @@ pub(super) enum Command {
     Challenge(challenge::ChallengeArguments),
     /// Create a project for a challenge or a real server.
     New(new::NewArguments),
+    /// Write a cluster file for an existing project.
+    ///
+    /// Reads the servers from the project's workflow or Compose files, detects its runner and its
+    /// migration, and runs the tests to select those that reach a database. In an empty folder, or
+    /// with a name, this is `glomers new`.
+    #[command(
+        mut_args(|it| if it.get_id() == "from" { it } else { it.hide(true) }),
+        mut_arg("name", |name| name.required(false).default_value("."))
+    )]
+    Init(init::InitArguments),
     /// Run every bundled node on its workload.
     Demo(challenge::DemoArguments),
     /// Run a bundled node on stdin and stdout.
@@ -105,9 +116,6 @@ pub(super) enum Command {
     /// Jepsen's name for checking a stored run.
     #[command(hide = true)]
     Analyze(Box<check::AnalyzeArguments>),
-    /// `glomers new`, in the working directory by default.
-    #[command(hide = true, mut_arg("name", |name| name.required(false).default_value(".")))]
-    Init(new::NewArguments),
     /// Print a part of a challenge's official command, for the Makefile.
     #[command(hide = true)]
     Official(challenge::OfficialArguments),
@@ -140,7 +148,8 @@ impl Command {
             Self::Logs(logs) => sources.merge(logs)?.run(),
             Self::Export(export) => sources.merge(export)?.run(),
             Self::Serve(serve) => sources.merge(serve)?.run(sources),
-            Self::New(new) | Self::Init(new) => sources.merge(new)?.run(),
+            Self::New(new) => sources.merge(new)?.run(),
+            Self::Init(init) => sources.merge(init)?.run(sources),
             Self::Store(store) => store.run(sources),
             Self::Analyze(analyze) => analyze.run(sources),
             Self::Explain(explain) => explain.run(sources),

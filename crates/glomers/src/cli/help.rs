@@ -12,14 +12,14 @@ use crate::text::wrap;
 
 /// The groups of `glomers --help`. The last group also gets every command that is not listed.
 const GROUPS: [(&str, &str); 4] = [
-    ("Getting started", "new challenge test why serve"),
+    ("Getting started", "new init challenge test why serve"),
     ("Finding and fixing bugs", "sweep accept logs shrink replay keep diff"),
     ("Learning", "explain doc playground demo"),
     ("Other commands", "check store export"),
 ];
 
 /// The commands that `glomers` without arguments describes. It only names the others.
-const COMMON_COMMANDS: &str = "new challenge test sweep why shrink keep check serve doc";
+const COMMON_COMMANDS: &str = "new init challenge test sweep why shrink keep check serve doc";
 
 /// The commands with too many options for one screen, and the options that their `-h` shows.
 const COMMON_OPTIONS: [(&str, &str); 5] = [

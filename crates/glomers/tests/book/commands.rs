@@ -38,7 +38,7 @@ const SHORTER: [(&str, &str); 15] = [
         "--time-limit 2 --recovery-time 1 --node-count 2 --rate 20 --seeds 0..2",
     ),
     ("--seeds 0..40 --shard", "--seeds 0..4 --shard"),
-    ("cluster.toml --budget 10m", "cluster.toml --budget 10m --strategy points --seeds 0..2"),
+    ("glomers sweep --budget 10m", "glomers sweep --budget 10m --strategy points --seeds 0..2"),
     (
         "unsynced-lost --seeds 0..1000",
         "unsynced-lost --seeds 0..1 --node-count 3 --time-limit 4 --rate 10 --recovery-time 2",
@@ -128,6 +128,9 @@ fn run(commands: &[String]) -> Vec<Output> {
     prepare(sandbox.path());
     if commands.iter().any(|command| command == "cd ../bank") {
         prepare_bank(&sandbox);
+    }
+    if commands.iter().any(|command| command == "cd ../shop") {
+        prepare_shop(&sandbox);
     }
     if commands.iter().any(|command| command.starts_with("cargo ")) {
         prepare_rust(&sandbox);
@@ -255,6 +258,20 @@ fn prepare_bank(sandbox: &Sandbox) {
     sandbox.write("bank/shop.h", include_str!("../nodes/shop.h"));
     sandbox.write("bank/cluster.toml", include_str!("bank.toml"));
     compile(&sandbox.path().join("bank"), "cc -w -o bank bank.c");
+}
+
+/// Creates the reader's own project, which has no cluster file yet.
+fn prepare_shop(sandbox: &Sandbox) {
+    const SUITE: &str = "import os, psycopg2\n\
+        def test_order():\n    \
+        with psycopg2.connect(os.environ['DATABASE_URL']) as db:\n        \
+        db.cursor().execute('insert into orders default values')\n";
+    let services = "services: {db: {image: 'postgres:17'}, mail: {image: mailcatcher}}";
+    sandbox.write("shop/compose.yaml", services);
+    sandbox.write("shop/.env", "DATABASE_URL=postgres://postgres@localhost");
+    sandbox.write("shop/schema.sql", "create table orders (id serial);");
+    sandbox.write("shop/pytest.ini", "");
+    sandbox.write("shop/tests/test_orders.py", SUITE);
 }
 
 /// The lines of a page that call `glomers` in a block that is not run. In a `text` block, only a

@@ -257,7 +257,7 @@ commands! {
     every_option_of_test_has_an_effect: "test";
     every_option_of_a_search_has_an_effect: "sweep", "merge", "diff", "shrink", "replay",
         "keep", "accept";
-    every_option_of_the_course_has_an_effect: "challenge", "demo", "new", "doc";
+    every_option_of_the_course_has_an_effect: "challenge", "demo", "new", "init", "doc";
     every_option_of_a_reader_has_an_effect: "check", "why", "export", "serve", "playground",
         "logs", "store list", "store show", "store prune";
 }

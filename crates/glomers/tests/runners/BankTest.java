@@ -8,22 +8,35 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class BankTest {
+    static void send(String word) throws IOException {
+        try (Socket connection = new Socket("localhost", 6379)) {
+            connection.getOutputStream().write(("INCR " + word + "\r\n").getBytes());
+            assertNotEquals(-1, connection.getInputStream().read(new byte[9]));
+        }
+    }
+
     static void add(String word) throws IOException {
-        try (Socket connection = new Socket("store", 7000)) {
-            connection.getOutputStream().write(("add " + word + "\n").getBytes());
-            assertNotEquals(-1, connection.getInputStream().read());
+        try {
+            send(word);
+        } catch (IOException error) {
+            if (System.getenv("RETRY") == null) {
+                throw error;
+            }
+            send(word);
         }
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"first", "second"})
+    @ValueSource(strings = {"", "first"})
     void names(String word) throws IOException {
-        add(word);
+        if (!word.isEmpty()) {
+            add(word);
+        }
     }
 
     @Test
     @DisplayName("/ (GET)")
     void pay() throws IOException {
-        add("third");
+        add("second");
     }
 }

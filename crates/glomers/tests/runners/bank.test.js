@@ -1,12 +1,14 @@
 const { once } = require("node:events");
 const net = require("node:net");
 
-async function add(word) {
-  const connection = net.connect(7000, "store");
-  connection.write(`add ${word}\n`);
+async function send(word) {
+  const connection = net.connect(6379, "localhost");
+  connection.write(`INCR ${word}\r\n`);
   await once(connection, "data");
   connection.destroy();
 }
+
+const add = (word) => send(word).catch((error) => (process.env.RETRY ? send(word) : Promise.reject(error)));
 
 it("/ (GET)", () => add("first"));
 it("/ (GET) twice", () => {});

@@ -3,24 +3,37 @@ package bank
 import (
 	"fmt"
 	"net"
+	"os"
 	"testing"
 )
 
-func add(t *testing.T, word string) {
-	connection, err := net.Dial("tcp", "store:7000")
+func send(word string) error {
+	connection, err := net.Dial("tcp", "localhost:6379")
 	if err != nil {
-		t.Fatal(err)
+		return err
 	}
 	defer connection.Close()
-	fmt.Fprintln(connection, "add", word)
-	if _, err := connection.Read(make([]byte, 9)); err != nil {
+	fmt.Fprintf(connection, "INCR %s\r\n", word)
+	_, err = connection.Read(make([]byte, 9))
+	return err
+}
+
+func add(t *testing.T, word string) {
+	err := send(word)
+	if err != nil && os.Getenv("RETRY") != "" {
+		err = send(word)
+	}
+	if err != nil {
 		t.Fatal(err)
 	}
 }
 
 func TestPay(t *testing.T) {
-	t.Run("/ (GET)", func(t *testing.T) { add(t, "first") })
-	t.Run("balance > marker", func(t *testing.T) { add(t, "second") })
+	word, err := os.ReadFile("word")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Run("/ (GET)", func(t *testing.T) { add(t, string(word)) })
 	t.Run("no balance > marker", func(t *testing.T) {})
 }
 

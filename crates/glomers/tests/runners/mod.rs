@@ -1,61 +1,221 @@
-//! The guide's `[test]` tables select exactly one case with the real runners, whatever its name.
+//! Each built-in runner, with the real program: `glomers init` detects it, a correct suite passes,
+//! each fault runs exactly one case, and a retry that doubles a write gets a row.
 //!
-//! Each suite in this folder has names with special characters, beside names that contain them.
+//! Each suite in this folder has two cases that write to Redis. Their names have special
+//! characters, and are parts of the names of other cases.
 
-use std::env;
 use std::os::unix::fs::symlink;
 use std::path::Path;
+use std::{env, fs};
 
 use crate::support::requirements::{is_installed, skip};
 use crate::support::{Ended, Sandbox, compile, has_virtual_time};
 
-const GUIDE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/src/own-service.md");
-const STORE: &str = "version = 4\n[host.store]\nrun = './server'\nready.port = 7000\n";
 /// A sweep mentions this if the run of one case selects anything else.
 const SELECTION_PROBLEM: &str = "command `case`";
+const SUITE_IN_JAVASCRIPT: &str = include_str!("bank.test.js");
 
-/// A project with a server, and with this file of tests.
-fn project(path: &str, suite: &str) -> Option<Sandbox> {
-    let sandbox = has_virtual_time().then(Sandbox::new)?;
-    sandbox.write(path, suite);
-    sandbox.write(
-        "server.c",
-        [include_str!("../nodes/shop.h"), "int main() { serve(store); }"].concat(),
-    );
-    compile(sandbox.path(), "cc -w -o server server.c");
+/// A project with Redis in its Compose file, if a program succeeds with an argument.
+fn project((program, argument): (&str, &str), files: &[(&str, &str)]) -> Option<Sandbox> {
+    let is_ready = is_installed("redis-server", "--version") && is_installed(program, argument);
+    let sandbox = (is_ready && has_virtual_time()).then(Sandbox::new)?;
+    sandbox.write("compose.yaml", "services:\n  cache:\n    image: redis\n");
+    for (path, text) in files {
+        sandbox.write(path, text);
+    }
     Some(sandbox)
 }
 
-/// Links a runner that `.ci/run` has installed into the project. Without it, the test is skipped.
-fn link_runner(sandbox: &Sandbox, name: &str) -> bool {
-    let path = env::var_os("GLOMERS_TEST_RUNNERS").map(|folder| Path::new(&folder).join(name));
-    let Some(path) = path.and_then(|path| path.canonicalize().ok()) else {
-        skip(&format!("GLOMERS_TEST_RUNNERS is not a folder with {name}, as `.ci/run` creates it"));
-        return false;
+/// A project with the packages that `.ci/run` has installed. Without them, the test is skipped.
+fn node_project(manifest: &str, path: &str, suite: &str) -> Option<Sandbox> {
+    let sandbox = project(("node", "--version"), &[("package.json", manifest), (path, suite)])?;
+    let folder = env::var_os("GLOMERS_TEST_RUNNERS").map(|it| Path::new(&it).join("node_modules"));
+    let Some(folder) = folder.and_then(|path| path.canonicalize().ok()) else {
+        skip("GLOMERS_TEST_RUNNERS is not a folder with node_modules, as `.ci/run` creates it");
+        return None;
     };
-    symlink(path, sandbox.path().join(name)).expect("the project is writable");
-    true
+    symlink(folder, sandbox.path().join("node_modules")).expect("the project is writable");
+    Some(sandbox)
 }
 
-/// Sweeps some seeds with this table.
-fn sweep(sandbox: &Sandbox, table: &str, seeds: &str) -> Ended {
-    sandbox.write("cluster.toml", [STORE, table].concat());
-    sandbox.glomers(format!("sweep cluster.toml --strategy points {seeds}"))
+/// Sweeps the first seeds of the plan, with a variable that the suite reads.
+fn sweep_with(sandbox: &Sandbox, variable: &str, seeds: &str) -> Ended {
+    let text = fs::read_to_string(sandbox.path().join("cluster.toml")).expect("it is written");
+    sandbox.write("changed.toml", text.replace("[test]", &format!("[test]\nenv.{variable} = '1'")));
+    sandbox.glomers(format!("sweep changed.toml --strategy points --seeds {seeds}"))
 }
 
-/// Sweeps with the table below a heading of the guide, and returns the log of the first case.
-fn sweep_as_in_guide(sandbox: &Sandbox, heading: &str) -> String {
-    let guide = std::fs::read_to_string(GUIDE).expect("the page is there");
-    let (_, section) = guide.split_once(&format!("### {heading}\n")).expect("it has the heading");
-    let table = section.split("```").nth(1).and_then(|listing| listing.strip_prefix("toml"));
-    // The plan begins with a lost reply in each case that has a request.
-    let ended = sweep(sandbox, table.expect("it has a listing"), "--seeds 0..3");
-    ended.expect_code(0).expect_said(&["3 interrupted", "Tried 3 of"]);
-    assert!(!ended.stdout.contains(SELECTION_PROBLEM), "{}", ended.stdout);
-    let run =
-        ended.stdout.lines().find_map(|line| line.strip_prefix("Stored seed 0 (interrupted): "));
-    let log = sandbox.path().join(run.expect("it is stored")).join("node-logs/test.log");
-    std::fs::read_to_string(log).expect("it is written")
+#[track_caller]
+fn check(project: Option<Sandbox>, runner: &str, case: &str) {
+    let Some(sandbox) = project else { return };
+    sandbox.glomers("init").expect_code(0).expect_noted(&[&format!("runner {runner}")]);
+
+    // The plan begins with a lost reply in each case that writes.
+    let correct = sandbox.glomers("sweep --strategy points --seeds 0..2");
+    correct.expect_code(0).expect_said(&["2 interrupted", "data compared after 2 of 2", case]);
+    assert!(!correct.stdout.contains(SELECTION_PROBLEM), "{}", correct.stdout);
+
+    sweep_with(&sandbox, "RETRY", "0..1").expect_code(2).expect_said(&["takes effect twice"]);
+}
+
+#[test]
+#[ignore = "needs Redis and pytest"]
+fn pytest() {
+    let files = [("pytest.ini", ""), ("tests/test_bank.py", include_str!("test_bank.py"))];
+    let case = "tests.test_bank.TestAccount::test_get[Ann Lee (owner)]";
+    check(project(("python3", "-cimport pytest"), &files), "pytest", case);
+}
+
+fn django_project() -> Option<Sandbox> {
+    let files = [
+        ("manage.py", include_str!("django/manage.py")),
+        ("views.py", include_str!("django/views.py")),
+        ("test_bank.py", include_str!("django/test_bank.py")),
+        ("bank.py", include_str!("bank.py")),
+    ];
+    project(("python3", "-cimport django"), &files)
+}
+
+#[test]
+#[ignore = "needs Redis and Django"]
+fn django() {
+    check(django_project(), "django", "test_bank.BankTest.test_pay");
+}
+
+#[test]
+#[ignore = "needs Redis and Go"]
+fn go_with_equal_names_in_two_packages() {
+    let files = [
+        ("go.mod", "module bank\n"),
+        ("a/bank_test.go", include_str!("bank_test.go")),
+        ("a/word", "first"),
+        ("b/bank_test.go", include_str!("bank_test.go")),
+        ("b/word", "second"),
+    ];
+    check(project(("go", "version"), &files), "go", "b › TestPay//_(GET)");
+}
+
+#[test]
+#[ignore = "needs Redis and Jest"]
+fn jest() {
+    // Babel would take most of the time.
+    let manifest = r#"{ "jest": { "transform": {} } }"#;
+    let project = node_project(manifest, "bank.test.js", SUITE_IN_JAVASCRIPT);
+    check(project, "jest", "bank.test.js › balance > marker #deposit()");
+}
+
+#[test]
+#[ignore = "needs Redis and Vitest"]
+fn vitest() {
+    let manifest = r#"{ "devDependencies": { "vitest": "3" } }"#;
+    let suite = ["import { describe, it } from 'vitest';\n", SUITE_IN_JAVASCRIPT].concat();
+    let case = "bank.test.js::balance > marker > #deposit";
+    check(node_project(manifest, "bank.test.js", &suite), "vitest", case);
+}
+
+#[test]
+#[ignore = "needs Redis and Mocha"]
+fn mocha() {
+    let manifest = r#"{ "devDependencies": { "mocha": "10" } }"#;
+    let project = node_project(manifest, "test/bank.js", SUITE_IN_JAVASCRIPT);
+    check(project, "mocha", "balance > marker deposit()");
+}
+
+#[test]
+#[ignore = "needs Redis and Node.js"]
+fn node() {
+    let manifest = r#"{ "scripts": { "test": "node --test" } }"#;
+    let suite = ["const { describe, it } = require('node:test');\n", SUITE_IN_JAVASCRIPT].concat();
+    let files = [("package.json", manifest), ("bank.test.js", &suite)];
+    check(project(("node", "--version"), &files), "node", "balance > marker › #deposit()");
+}
+
+#[test]
+#[ignore = "needs Redis"]
+fn cargo() {
+    let files = [
+        ("Cargo.toml", "[package]\nname = 'bank'\nedition = '2021'\n"),
+        ("tests/api.rs", include_str!("bank.rs.txt")),
+    ];
+    check(project(("cargo", "--version"), &files), "cargo", "bank/api › account::get");
+}
+
+#[test]
+#[ignore = "needs Redis and Maven"]
+fn maven() {
+    let files = [
+        ("pom.xml", include_str!("pom.xml")),
+        ("src/test/java/BankTest.java", include_str!("BankTest.java")),
+    ];
+    check(project(("mvn", "--version"), &files), "maven", "BankTest › names(String)[2]");
+}
+
+#[test]
+#[ignore = "needs Redis and RSpec"]
+fn rspec() {
+    let files = [
+        (".rspec", "--format documentation"),
+        ("bank.rb", include_str!("bank.rb")),
+        ("spec/bank_spec.rb", include_str!("bank_spec.rb")),
+    ];
+    let case = "spec/bank_spec.rb › balance > marker #deposit() adds";
+    check(project(("rspec", "--version"), &files), "rspec", case);
+}
+
+#[test]
+#[ignore = "needs Redis and Ruby"]
+fn minitest() {
+    let files = [
+        ("test/test_helper.rb", ""),
+        ("bank.rb", include_str!("bank.rb")),
+        ("test/bank_test.rb", include_str!("bank_test.rb")),
+    ];
+    check(project(("ruby", "-erequire'minitest'"), &files), "minitest", "BankTest#test_/ (GET)");
+}
+
+#[test]
+#[ignore = "needs Redis and Django"]
+fn a_call_of_the_client_of_django_can_be_half_done() {
+    let Some(sandbox) = django_project() else { return };
+    sandbox.glomers("init").expect_code(0);
+    let ended = sweep_with(&sandbox, "SPLIT", "0..4");
+    ended.expect_code(2).expect_said(&["POST /first is half done", "POST /second is half done"]);
+}
+
+#[test]
+#[ignore = "needs Redis, pytest, Flask and Starlette"]
+fn a_call_of_the_clients_of_flask_and_starlette_can_be_half_done() {
+    let files = [
+        ("conftest.py", ""),
+        ("bank.py", include_str!("bank.py")),
+        ("test_clients.py", include_str!("test_clients.py")),
+    ];
+    let needs = ("python3", "-cimport pytest, flask, starlette, httpx");
+    let Some(sandbox) = project(needs, &files) else { return };
+    sandbox.glomers("init").expect_code(0);
+
+    let ended = sweep_with(&sandbox, "SPLIT", "0..6");
+    let rows = ["flask", "starlette", "httpx"].map(|it| format!("POST /{it} is half done"));
+    ended.expect_code(2).expect_said(&rows.each_ref().map(String::as_str));
+    assert!(!ended.stdout.contains("test → test"), "a fault has hit a mark: {}", ended.stdout);
+}
+
+#[test]
+#[ignore = "needs Redis and Ruby"]
+fn the_mark_of_the_guide_makes_a_call_of_rack_an_operation() {
+    const SUITE: &str = "APP = GlomersMark.new(->(_) { add('first') && add('second') && [200] })\n\
+        class RackTest < Minitest::Test\n\
+        def test_pay = assert APP.call('REQUEST_METHOD' => 'POST', 'PATH_INFO' => '/pay')\nend";
+    let guide = include_str!("../../../../docs/src/own-service.md");
+    let (_, rest) = guide.split_once("```ruby").expect("the guide has the listing");
+    let (mark, _) = rest.split_once("```").expect("it ends");
+
+    let suite = ["require 'minitest/autorun'\n", include_str!("bank.rb"), mark, SUITE].concat();
+    let files = [("test/test_helper.rb", ""), ("test/rack_test.rb", &suite)];
+    let Some(sandbox) = project(("ruby", "-erequire'minitest'"), &files) else { return };
+    sandbox.glomers("init").expect_code(0);
+    let ended = sandbox.glomers("sweep --strategy points --seeds 0..2");
+    ended.expect_code(2).expect_said(&["POST /pay is half done"]);
 }
 
 /// Asserts that the log has lines with `marker`, and that they all have `expected`.
@@ -66,68 +226,14 @@ fn assert_each_line(log: &str, marker: &str, expected: &str) {
 }
 
 #[test]
-#[ignore = "needs pytest"]
-fn pytest_runs_one_case() {
-    let Some(sandbox) = project("tests/test_bank.py", include_str!("test_bank.py")) else { return };
-    if is_installed("python3", "-cimport pytest") {
-        assert_each_line(&sweep_as_in_guide(&sandbox, "pytest"), "collected", "collected 1 item");
-    }
-}
-
-#[test]
-#[ignore = "needs Go"]
-fn go_runs_one_case() {
-    let Some(sandbox) = project("bank_test.go", include_str!("bank_test.go")) else { return };
-    if is_installed("go", "version") {
-        compile(sandbox.path(), "go test -c -o app.test bank_test.go");
-        assert_each_line(&sweep_as_in_guide(&sandbox, "Go"), "TestPay/", "TestPay//_(GET)");
-    }
-}
-
-#[test]
-#[ignore = "needs Jest"]
-fn jest_runs_one_case() {
-    // Jest prints no results of its own beside jest-junit.
-    let hook = "beforeEach(() => {
-        process.stdout.write(`case ${expect.getState().currentTestName};\\n`);
-    });";
-    let suite = [include_str!("bank.test.js"), hook].concat();
-    let Some(sandbox) = project("bank.test.js", &suite) else { return };
-    if is_installed("node", "--version") && link_runner(&sandbox, "node_modules") {
-        // Babel would take most of the time.
-        sandbox.write("package.json", r#"{ "jest": { "transform": {} } }"#);
-        assert_each_line(&sweep_as_in_guide(&sandbox, "Jest"), "] case ", "case / (GET);");
-    }
-}
-
-#[test]
-#[ignore = "needs Mocha"]
-fn mocha_runs_one_case() {
-    let Some(sandbox) = project("test/bank.js", include_str!("bank.test.js")) else { return };
-    if is_installed("node", "--version") && link_runner(&sandbox, "node_modules") {
-        assert_each_line(&sweep_as_in_guide(&sandbox, "Mocha"), "# tests", "# tests 1");
-    }
-}
-
-#[test]
-#[ignore = "needs JUnit"]
-fn junit_runs_one_case() {
-    let Some(sandbox) = project("BankTest.java", include_str!("BankTest.java")) else { return };
-    if is_installed("javac", "-version") && link_runner(&sandbox, "junit.jar") {
-        compile(sandbox.path(), "javac -cp junit.jar -d classes BankTest.java");
-        assert_each_line(
-            &sweep_as_in_guide(&sandbox, "JUnit"),
-            "tests started",
-            " 1 tests started",
-        );
-    }
-}
-
-#[test]
 fn a_shell_and_make_get_a_name_as_text_or_not_at_all() {
-    let Some(sandbox) = project("suite.c", include_str!("suite.c")) else { return };
+    const STORE: &str = "version = 4\n[host.store]\nrun = './server'\nready.port = 7000\n";
+    let Some(sandbox) = has_virtual_time().then(Sandbox::new) else { return };
+    sandbox.write("suite.c", include_str!("suite.c"));
+    sandbox.write("server.c", "#include \"shop.h\"\nint main() { serve(store); }");
     sandbox.write("shop.h", include_str!("../nodes/shop.h"));
     compile(sandbox.path(), "cc -w -o suite suite.c");
+    compile(sandbox.path(), "cc -w -o server server.c");
     sandbox.write("Makefile", "pasted:\n\t./suite $(CASE)\nquoted:\n\t./suite \"$$CASE\"\n");
     for (case, is_selected) in [
         ("sh -c './suite {case}'", false),
@@ -136,7 +242,8 @@ fn a_shell_and_make_get_a_name_as_text_or_not_at_all() {
         ("sh -c 'CASE=$1 make quoted' sh {case}", true),
     ] {
         let table = format!("[test]\nrun = './suite'\ncase = {case:?}\ndirectory = '.'");
-        let ended = sweep(&sandbox, &table, "--seed 0");
+        sandbox.write("cluster.toml", [STORE, &table].concat());
+        let ended = sandbox.glomers("sweep --strategy points --seed 0");
         assert_eq!(ended.stdout.contains(SELECTION_PROBLEM), !is_selected, "{}", ended.stdout);
         let log = sandbox.read("node-logs/test.log");
         assert_each_line(&log, "] 1..", if is_selected { "1..1" } else { "1..2" });

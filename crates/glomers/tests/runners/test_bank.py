@@ -1,12 +1,18 @@
+import os
 import socket
 
 import pytest
 
 
-def add(word):
-    with socket.create_connection(("store", 7000)) as connection:
-        connection.sendall(f"add {word}\n".encode())
-        assert connection.recv(9)
+def add(word, retries=0):
+    try:
+        with socket.create_connection(("localhost", 6379)) as connection:
+            connection.sendall(f"INCR {word}\r\n".encode())
+            assert connection.recv(9)
+    except OSError:
+        if retries or "RETRY" not in os.environ:
+            raise
+        add(word, retries + 1)
 
 
 class TestAccount:

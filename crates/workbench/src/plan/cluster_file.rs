@@ -6,7 +6,8 @@
 //! - `case_placeholder`: the placeholders for the name of a test's case;
 //! - `words`: splits a command into words, and finds shell syntax in it;
 //! - `definition`: what a file says about each node;
-//! - `parse`: reads a file, and reports mistakes with line and column;
+//! - `parse`: reads a file with its expansion, and reports mistakes with line and column;
+//! - `variables`: the files of the key `env-file`;
 //! - `accepted`: the failures of the test that are harmless;
 //! - `image`: the files that the `prepare` commands have created.
 
@@ -14,9 +15,10 @@ pub(crate) mod accepted;
 pub(crate) mod case_placeholder;
 pub(crate) mod definition;
 pub(crate) mod image;
-mod parse;
+pub(crate) mod parse;
 pub(crate) mod template;
-mod words;
+pub(crate) mod variables;
+pub(crate) mod words;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -45,6 +47,10 @@ pub struct ClusterFile {
     /// Its text. A regression test has none, because it tests the file's current version.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub text: String,
+    /// The keys that its built-in servers and its runner supply, as TOML with the same tables.
+    /// Those of the text override them.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) expansion: String,
     /// Arguments that are appended to the command `run` of the client or the test.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub arguments: Vec<String>,
@@ -64,6 +70,7 @@ impl ClusterFile {
         Self {
             path: path.into(),
             text: text.into().replace("\r\n", "\n"),
+            expansion: String::new(),
             arguments,
             accepted: Vec::new(),
             images: None,
@@ -152,13 +159,14 @@ impl ClusterFile {
     }
 
     pub(crate) fn parse(&self) -> Result<Definition, Mistake> {
-        parse::definition(&self.text)
+        parse::definition(&self.text, &self.expansion)
     }
 }
 
 impl PartialEq for ClusterFile {
     fn eq(&self, other: &Self) -> bool {
         (&self.path, &self.text, &self.arguments) == (&other.path, &other.text, &other.arguments)
+            && self.expansion == other.expansion
     }
 }
 

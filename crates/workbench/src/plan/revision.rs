@@ -120,6 +120,8 @@ impl Behavior {
     pub(crate) const FRAMED_REQUESTS: Self = Self::since(8);
     /// A history lists the failures of a test without their reasons, which are facts of the run.
     pub(crate) const RULINGS_AS_FACTS: Self = Self::since(8);
+    /// A test that fails without faults has the obstacles of all hosts in the history.
+    pub(crate) const OBSTACLES: Self = Self::since(8);
 
     const fn since(revision: u32) -> Self {
         assert!(revision <= LATEST, "new plans must have every behavior");

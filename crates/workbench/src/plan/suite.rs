@@ -8,6 +8,9 @@ use serde::{Deserialize, Serialize};
 /// Follows the name of each group that a case is in, in TAP.
 pub const GROUP_SEPARATOR: &str = " › ";
 
+/// Follows a class of JUnit XML that has the usual separator `::` in it, as in nextest.
+pub const NESTED_CLASS_SEPARATOR: &str = " :: ";
+
 /// The results of one execution.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -84,7 +87,11 @@ pub struct Message {
     pub at_us: Option<u64>,
 }
 
-/// The names by which a file may refer to a case: with its groups, and without them.
-pub(crate) fn aliases(case: &str) -> impl Iterator<Item = &str> {
-    [case].into_iter().chain(case.rsplit_once(GROUP_SEPARATOR).map(|(_, name)| name))
+/// The names by which a file may refer to a case: with its groups, without them, and as earlier
+/// versions joined it to its class.
+pub(crate) fn aliases(case: &str) -> impl Iterator<Item = String> {
+    let own = case.rsplit_once(GROUP_SEPARATOR).map(|(_, name)| name.to_owned());
+    let joined =
+        case.split_once(NESTED_CLASS_SEPARATOR).map(|(class, name)| format!("{class}::{name}"));
+    [case.to_owned()].into_iter().chain(own).chain(joined)
 }

@@ -83,7 +83,7 @@ impl KeptFault {
             plan.test_rules.habits.is_fragile = true;
         }
         let names = || profile.cases.iter().flat_map(|case| aliases(case));
-        let missing_case = self.case().filter(|case| !names().any(|name| name == *case)).cloned();
+        let missing_case = self.case().filter(|case| !names().any(|name| name == **case)).cloned();
         if missing_case.is_some() {
             plan.test_rules.scope = CaseScope::Suite;
         }

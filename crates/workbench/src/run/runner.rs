@@ -29,6 +29,7 @@ use super::ending::{Ended, Ending, RunError};
 use super::event::{Event, Observer};
 use super::lateness::Lateness;
 use super::nemeses::{self, Nemesis};
+use super::obstacles::Obstacles;
 use super::requests::{Decoder, RequestLog};
 use super::test_host::TestHost;
 use crate::plan::{Behavior, Plan};
@@ -54,6 +55,8 @@ pub struct Runner<'a> {
     snapshots: Option<SnapshotReader>,
     /// Reads the traffic before the first operation.
     startup_decoder: Rc<RefCell<Decoder>>,
+    /// In a run without faults, until the test takes them over.
+    obstacles: Option<Obstacles>,
     observer: &'a mut dyn Observer,
     /// The number of the signal that ends the run; zero until there is one.
     signal: &'a AtomicUsize,
@@ -148,6 +151,7 @@ impl<'a> Runner<'a> {
             test: None,
             requests: None,
             snapshots: None,
+            obstacles: None,
             startup_decoder: Rc::default(),
             order: (world.options().clock == ClockKind::Virtual).then(|| plan.delivery_order()),
             plan,

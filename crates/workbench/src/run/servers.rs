@@ -18,11 +18,13 @@
 //! - `logs`: the recent lines of each server;
 //! - `readiness`: the order in which the roles start;
 //! - `exit`: describes a server or client that has exited;
-//! - `preparation`: runs the `prepare` commands.
+//! - `inspection`: its credentials, its variables and its build;
+//! - `preparation`: runs the commands `prepare` and `migrate`.
 
 pub(crate) mod command;
 pub(crate) mod exit;
 pub(crate) mod folders;
+pub(crate) mod inspection;
 mod logs;
 pub(crate) mod preparation;
 mod readiness;
@@ -33,8 +35,8 @@ use std::{fs, io};
 
 use glomers_protocol::NodeId;
 use glomers_world::internal::folders::Folders;
-use glomers_world::internal::{Secrets, surroundings};
-use glomers_world::{ExitReport, HostIndex, HostSpec, ProcessSpec, SpawnError, World};
+use glomers_world::internal::{Secrets, publish_ports, surroundings};
+use glomers_world::{ExitReport, HostIndex, HostSpec, ProcessSpec, SpawnError, TcpOptions, World};
 use serde_json::json;
 
 pub use self::command::ServerCommand;
@@ -47,7 +49,7 @@ pub use self::preparation::{PrepareError, prepare, prepare_at};
 pub(crate) use self::readiness::{Progress, Readiness};
 use crate::plan::ClusterFile;
 use crate::plan::cluster_file::TEST;
-use crate::plan::cluster_file::definition::{Definition, Driver, RUN};
+use crate::plan::cluster_file::definition::{Definition, Driver, Environment, RUN};
 use crate::plan::cluster_file::image::Image;
 use crate::plan::cluster_file::template::Scope;
 use crate::plan::document::Mistake;
@@ -73,11 +75,6 @@ pub fn check(file: &ClusterFile, nodes: &[NodeId]) -> Result<(), Mistake> {
         servers.client_command(index)?;
     }
     Ok(())
-}
-
-/// Whether the keys `env` of a file have credentials for these nodes.
-pub(crate) fn has_secrets(file: &ClusterFile, nodes: &[NodeId]) -> bool {
-    Servers::with_logs(file, nodes, Logs::default()).is_ok_and(|it| !it.secrets().is_empty())
 }
 
 /// The servers of one run.
@@ -112,18 +109,45 @@ impl Servers {
         Ok(servers)
     }
 
-    /// The credentials in the keys `env`.
+    /// Connects its hosts. With `has_localhost`, the test reaches every port at `localhost`.
+    pub(crate) fn enable_tcp(
+        &self,
+        mut options: TcpOptions,
+        has_localhost: bool,
+        world: &mut World,
+    ) {
+        if let Driver::Test(test) = &self.definition.driver
+            && has_localhost
+        {
+            (options.test, options.localhost) = (Some(TEST.into()), test.localhost.clone());
+        }
+        world.enable_tcp(options);
+        publish_ports(world, self.definition.ports.clone());
+    }
+
     fn secrets(&self) -> Secrets {
-        let (definition, mut secrets) = (&self.definition, Secrets::default());
-        for index in 0..self.hosts.len() {
-            let servers = definition.servers_on(index).map(|it| it.2.environment.clone());
-            let tasks = definition.tasks_on(index).map(|(_, task)| task.environment.clone());
-            let clients = definition.clients().map(|clients| clients.task.environment.clone());
-            for (name, value) in servers.chain(tasks).chain(clients).flat_map(|it| it.variables) {
-                secrets.add_variable(&name, &value.text(self.scope(index)));
-            }
+        let mut secrets = Secrets::default();
+        for (name, value) in self.variables() {
+            secrets.add_variable(&name, &value);
         }
         secrets
+    }
+
+    /// The variables of all commands. [`check`] reports a file that can't be read.
+    fn variables(&self) -> impl Iterator<Item = (String, String)> {
+        let read = |(environment, scope)| command::variables(&self.file, &environment, scope);
+        self.environments().flat_map(read).flatten()
+    }
+
+    /// The environment of each command on each host.
+    fn environments(&self) -> impl Iterator<Item = (Environment, Scope<'_>)> {
+        let definition = &self.definition;
+        (0..self.hosts.len()).flat_map(move |index| {
+            let servers = definition.servers_on(index).map(|it| it.2.environment.clone());
+            let tasks = definition.tasks_on(index).map(|(_, task)| task.environment);
+            let clients = definition.clients().map(|clients| clients.task.environment.clone());
+            servers.chain(tasks).chain(clients).map(move |it| (it, self.scope(index)))
+        })
     }
 
     /// Since version 4, the name of a role with a `count` stands for all its hosts.
@@ -236,8 +260,7 @@ impl Servers {
 
     /// Whether a key `files` gives a host the file at this relative path.
     pub(crate) fn has_initial_file(&self, index: usize, path: &Path) -> bool {
-        let files = self.definition.servers_on(index).flat_map(|(.., settings)| &settings.files);
-        files.map(|(name, _)| Path::new(name)).any(|name| name == path)
+        self.definition.files_on(index).any(|(name, _)| Path::new(name) == path)
     }
 
     /// Limits the log in the report of a node's exit to the server that has ended.
@@ -253,14 +276,6 @@ impl Servers {
             role,
             here: self.file.directory(),
             machine: self.definition.machine,
-        }
-    }
-
-    /// The hosts that the test's `localhost` prefers. `None` if there is no test.
-    pub(crate) fn localhost(&self) -> Option<&[NodeId]> {
-        match &self.definition.driver {
-            Driver::Test(options) => Some(&options.localhost),
-            Driver::Clients(_) => None,
         }
     }
 
@@ -280,8 +295,7 @@ impl Servers {
         } else if self.definition.servers().any(|server| server.prepare.is_some()) {
             return Err(io::Error::other("the cluster file's `prepare` commands have not run"));
         }
-        let servers = self.definition.servers_on(index);
-        for (name, text) in servers.flat_map(|(_, _, settings)| &settings.files) {
+        for (name, text) in self.definition.files_on(index) {
             write_inside(directory, name.as_ref(), &text.text(self.scope(index)))
                 .map_err(|error| io::Error::other(format!("can't write {name:?}: {error}")))?;
         }

@@ -22,7 +22,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
-use glomers_check::{Operation, Process};
+use glomers_check::{Operation, Process, Value};
 use glomers_node::Time;
 use glomers_world::{MessageEnd, World};
 
@@ -40,8 +40,9 @@ use crate::plan::cluster_file::definition::TestOptions;
 use crate::plan::suite::{SuiteEnd, SuiteReport};
 use crate::plan::test::TestPlan;
 use crate::plan::{Behavior, Kind, Plan};
-use crate::workloads::test_program::CLOSED_PORT;
+use crate::run::obstacles::Obstacles;
 use crate::workloads::test_program::completion::failures_entry;
+use crate::workloads::test_program::{CLOSED_PORT, MENTIONS_CONTAINERS, OBSTACLES};
 
 pub(super) struct TestHost {
     contact: Rc<RefCell<Contact>>,
@@ -56,6 +57,10 @@ pub(super) struct TestHost {
     options: Option<TestOptions>,
     /// Whether its history has the reasons of failures, as in earlier versions.
     records_reasons: bool,
+    /// `None` if the plan has faults.
+    obstacles: Option<Obstacles>,
+    /// Whether its history has the test's closed ports, as in earlier versions.
+    records_closed_ports: bool,
     origin: Time,
     /// The executions in progress.
     open: BTreeMap<Process, Execution>,
@@ -73,7 +78,11 @@ pub(super) struct TestHost {
 
 impl TestHost {
     /// Watches the test from now on. `None` if the plan has none.
-    pub(super) fn watch(plan: &Plan, world: &mut World) -> Option<Self> {
+    pub(super) fn watch(
+        plan: &Plan,
+        obstacles: Option<Obstacles>,
+        world: &mut World,
+    ) -> Option<Self> {
         let test = plan.hosts().into_iter().find(|host| host.kind == Kind::Test);
         // The constant keeps this module out of the playground's download.
         let name = test.filter(|_| glomers_world::HAS_SUPERVISOR)?.name;
@@ -86,6 +95,8 @@ impl TestHost {
             rules: plan.test_rules.clone(),
             options: plan.has_cases().then(|| plan.test_options()),
             records_reasons: !plan.has(Behavior::RULINGS_AS_FACTS),
+            obstacles,
+            records_closed_ports: !plan.has(Behavior::OBSTACLES),
             origin: world.now(),
             open: BTreeMap::new(),
             started: 0,
@@ -160,12 +171,17 @@ impl TestHost {
             if !entry.is_ok() {
                 let start = self.origin + execution.start;
                 entry.extra.push(self.contact.borrow().requests(start, now).to_entry());
-                let refusal = world.last_localhost_refusal().filter(|(at, _)| *at >= start);
-                entry
-                    .extra
-                    .extend(refusal.map(|(_, port)| (CLOSED_PORT.into(), u64::from(port).into())));
+                if let Some((at, port)) = world.last_localhost_refusal()
+                    && at >= start
+                    && self.records_closed_ports
+                {
+                    entry.extra.push((CLOSED_PORT.into(), u64::from(port).into()));
+                }
             }
             failures = self.add_cases(entry, execution, now);
+            if !entry.is_ok() {
+                self.add_obstacles(entry, execution, world);
+            }
             self.ended_at = now;
             if self.open.is_empty() {
                 self.contact.borrow_mut().clear();
@@ -184,6 +200,25 @@ impl TestHost {
         let writes = self.contact.take().writes.into_iter().map(|(at, _)| at.since(self.origin));
         let losses = self.restraint.losses.iter().map(|at| at.since(self.origin)).collect();
         TestRecord { writes: writes.collect(), losses, digest: self.digest.take(), ..self.record }
+    }
+
+    /// Adds what has gone wrong on any host until the first failure of an execution.
+    fn add_obstacles(&self, completion: &mut Operation, execution: Execution, world: &mut World) {
+        let Some(obstacles) = &self.obstacles else { return };
+        let mut cases = self.record.cases.iter().filter(|case| case.execution == execution);
+        let period = match cases.find(|case| case.has_failed()) {
+            Some(case) => self.origin + case.period.start..=self.origin + case.period.end,
+            None => self.origin + execution.start..=world.now(),
+        };
+
+        let sentences = obstacles.sentences(world, period);
+        if !sentences.is_empty() {
+            let sentences = sentences.iter().map(|sentence| Value::from(sentence.as_str()));
+            completion.extra.push((OBSTACLES.into(), Value::Vector(sentences.collect())));
+        }
+        if obstacles.mentions_containers() {
+            completion.extra.push((MENTIONS_CONTAINERS.into(), true.into()));
+        }
     }
 
     fn add_cases(

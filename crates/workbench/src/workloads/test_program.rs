@@ -13,10 +13,11 @@ use glomers_check::registry::Entry;
 use glomers_node::Time;
 use serde_json::json;
 
-pub use self::checker::checker_with_rulings;
 pub(crate) use self::checker::{
-    ALLOWED_FAILURES, CLOSED_PORT, Executions, Rulings, grouped_messages, outcome, whole,
+    ALLOWED_FAILURES, CLOSED_PORT, Executions, MENTIONS_CONTAINERS, OBSTACLES, Rulings,
+    grouped_messages, outcome, whole,
 };
+pub use self::checker::{CONTAINER_ADVICE, checker_with_rulings};
 use self::completion::{RETRIED, is_retried};
 use self::released::{ALLOWED_TO_FAIL, LISTED};
 use super::prelude::*;

@@ -10,7 +10,7 @@ use std::time::Duration;
 use clap::{Args, Parser, ValueEnum};
 use glomers_check::AvailabilityGoal;
 use glomers_protocol::NodeId;
-use glomers_workbench::internal::fit_time_limit;
+use glomers_workbench::internal::{TEST, fit_time_limit};
 use glomers_workbench::plan::expectation::Expectation;
 use glomers_workbench::plan::{
     ClusterFile, Concurrency, Date, FaultScript, KillStorage, Plan, Schedule, numbered_nodes,
@@ -195,6 +195,19 @@ pub(crate) fn official(
     plan.time_limit = time_limit.unwrap_or(plan.time_limit);
     plan.expect = targets.iter().map(|target| target.parse().expect("it is a target")).collect();
     plan.check(plan.registered.apply(plan.unchecked(seed)?)?, false)
+}
+
+/// The plan of `glomers test` with a cluster file and no options.
+///
+/// # Errors
+/// If the file does not allow that plan.
+pub(crate) fn default_for_cluster(
+    file: &ClusterFile,
+    sources: &Sources,
+) -> Result<CheckedPlan, CliError> {
+    let mut plan = Plan::new(TEST, 0);
+    cluster::apply(file, &mut plan, sources);
+    Ok(CheckedPlan::new(Plan { concurrency: 1, ..plan })?)
 }
 
 impl PlanArguments {

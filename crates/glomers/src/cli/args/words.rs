@@ -20,7 +20,7 @@ use glomers_workbench::plan::document::most_alike;
 use glomers_workbench::workloads;
 
 pub(crate) use self::names::{challenge, challenge_of_folder};
-pub(super) use self::subject::{add_official_options, require_subject};
+pub(super) use self::subject::{add_default_cluster, add_official_options, require_subject};
 use super::sources::Sources;
 use crate::cli::error::CliError;
 use crate::course::challenges::Challenge;

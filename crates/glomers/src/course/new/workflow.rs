@@ -24,7 +24,6 @@ pub(super) fn of_service(
 ) -> String {
     let commands = [
         "sudo apt-get update && sudo apt-get install -y postgresql python3-psycopg2 python3-pytest",
-        "ls -d /usr/lib/postgresql/*/bin >>\"$GITHUB_PATH\"",
         "test ! -d regressions || glomers replay regressions",
         "glomers sweep",
     ];

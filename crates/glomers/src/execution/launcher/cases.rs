@@ -1,26 +1,28 @@
 //! The cases of a test, with their messages and their times.
 //!
-//! - `tap`, `go` and `junit`: one reader for each format;
+//! - `tap`, `go`, `libtest` and `junit`: one reader for each format;
+//! - `output`: tries the first three on the output of each suite;
 //! - `text`: the text and the summary of a message;
 //! - `reports`: what a reader has found;
 //! - `selection`: the command that runs one case.
 
 mod go;
 mod junit;
+mod libtest;
+mod output;
 mod reports;
 mod selection;
 mod tap;
 mod text;
 
-use glomers_workbench::internal::{GROUP_SEPARATOR, secrets_of};
+use glomers_workbench::internal::{GROUP_SEPARATOR, NESTED_CLASS_SEPARATOR, secrets_of};
 use glomers_workbench::run::servers::ServerCommand;
 use glomers_world::internal::Secrets;
 
-use self::go::Go;
 use self::junit::Results;
+use self::output::Output;
 pub(super) use self::reports::Reports;
 pub(super) use self::selection::select;
-use self::tap::Tap;
 
 /// Separates a case's class from its name, in JUnit XML.
 const CLASS_SEPARATOR: &str = "::";
@@ -32,8 +34,9 @@ pub(super) struct Reader {
     secrets: Secrets,
     /// With these, the output is ignored.
     results: Option<Results>,
-    tap: Tap,
-    go: Go,
+    output: Output,
+    /// When the current line began to arrive, if that was before its end.
+    line_start_us: Option<u64>,
 }
 
 impl Reader {
@@ -41,26 +44,26 @@ impl Reader {
     pub(super) fn new(command: &ServerCommand, results: Option<String>) -> Self {
         let secrets = secrets_of(command).clone();
         let results = results.map(|path| Results::watch(command.directory.as_deref(), path));
-        Self { now_us: 0, secrets, results, tap: Tap::default(), go: Go::default() }
+        Self { now_us: 0, secrets, results, output: Output::default(), line_start_us: None }
+    }
+
+    /// Call it if a part of the next line has arrived.
+    pub(super) fn begin_line(&mut self) {
+        self.line_start_us.get_or_insert(self.now_us);
     }
 
     pub(super) fn read(&mut self, line: &str) {
+        let start_us = self.line_start_us.take().unwrap_or(self.now_us);
         if self.results.is_none() {
-            let line = text::sanitize(line, &self.secrets);
-            self.tap.read(&line, self.now_us);
-            self.go.read(&line, self.now_us);
+            self.output.read(&text::sanitize(line, &self.secrets), start_us..self.now_us);
         }
     }
 
     pub(super) fn finish(self) -> Reports {
-        if let Some(results) = self.results {
-            return results.read(self.now_us, &self.secrets);
+        match self.results {
+            Some(results) => results.read(self.now_us, &self.secrets),
+            None => self.output.finish(self.now_us),
         }
-        let mut reports = self.go.finish(self.now_us);
-        if self.tap.is_declared() || self.tap.has_first_result() && reports.cases.is_empty() {
-            reports.append(self.tap.finish(self.now_us));
-        }
-        reports
     }
 }
 

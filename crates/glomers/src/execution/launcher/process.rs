@@ -98,6 +98,9 @@ impl Process {
                 self.take_line(&mut text);
             }
         }
+        if let Some(cases) = self.cases.as_mut().filter(|_| !self.line.is_empty()) {
+            cases.begin_line();
+        }
         log(&text);
         Ok(())
     }

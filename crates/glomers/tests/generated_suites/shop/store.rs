@@ -4,8 +4,6 @@ use super::design::Design;
 use super::variation::Variation;
 use crate::support::requirements::is_installed;
 
-const GUIDE: &str = include_str!("../../../../../docs/src/own-service.md");
-
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Store {
     /// The store of `store.c`. With the others, the application is the one in `python`.
@@ -43,7 +41,7 @@ impl Store {
     pub(super) fn supports_variation(self, variation: Variation) -> bool {
         use Variation::*;
         match variation {
-            // These need the suite's own driver, or a change of the guide's `state`.
+            // These need the suite's own driver, or a change of the built-in `state`.
             Library | Loopback | Fixture | Flush | StateFromFile => self == Self::Builtin,
             Savepoints | Notice | UnloggedTables | SequenceIds => self != Self::Redis,
             UnixTime => self != Self::PostgreSql,
@@ -53,29 +51,13 @@ impl Store {
     }
 }
 
-/// The guide's table for PostgreSQL. With TLS, the server also has a self-signed certificate.
+/// The table for PostgreSQL. With TLS, the server also has a self-signed certificate.
 pub(super) fn postgresql_host(has_tls: bool) -> String {
-    const ENABLE_TLS: &str = "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=db \
-        -keyout data/server.key -out data/server.crt; echo ssl=on >> data/postgresql.conf";
-    let table = listing("PostgreSQL");
-    if !has_tls {
-        return table.to_owned();
-    }
-    let (before, rest) = table.split_once("prepare = \"").expect("the host has that key");
-    let (initdb, after) = rest.split_once('"').expect("the string ends");
-    format!("{before}prepare = \"sh -ec '{initdb}; {ENABLE_TLS}'\"{after}")
+    let init = if has_tls { "init = 'python/enable_tls.sh'\n" } else { "" };
+    format!("[host.db]\nbuiltin = 'postgres'\nenv.POSTGRES_USER = 'app'\n{init}")
 }
 
-/// The guide's table for Redis.
 pub(super) fn redis_host(syncs: bool) -> String {
-    let table = listing("Redis");
-    let (before, after) = table.split_once("--appendfsync always").expect("it has that option");
-    format!("{before}--appendfsync {}{after}", if syncs { "always" } else { "no" })
-}
-
-/// The first listing below a heading of the guide.
-fn listing(heading: &str) -> &'static str {
-    let (_, section) = GUIDE.split_once(&format!("### {heading}\n")).expect("it has the heading");
-    let listing = section.split("```").nth(1).expect("the section has a listing");
-    listing.strip_prefix("toml\n").expect("the listing is TOML")
+    let arguments = if syncs { "" } else { "args = '--appendfsync no'\n" };
+    format!("[host.redis]\nbuiltin = 'redis'\n{arguments}")
 }

@@ -236,7 +236,7 @@ impl Accepted {
 
     fn has_case(&self, result: &CaseResult) -> bool {
         let mut patterns = self.cases.iter().flatten();
-        patterns.any(|pattern| aliases(&result.case).any(|name| matches(pattern, name)))
+        patterns.any(|pattern| aliases(&result.case).any(|name| matches(pattern, &name)))
     }
 
     fn has_assertion(&self, result: &CaseResult) -> bool {

@@ -5,7 +5,7 @@
 pub enum CasePlaceholder {
     /// The name as it is, without its class or its groups.
     Name,
-    /// Its `classname` in JUnit XML.
+    /// Its `classname` in JUnit XML, or else its groups.
     Class,
     /// A regular expression that matches the whole name.
     Regex,

@@ -9,6 +9,7 @@ use std::time::Duration;
 use glomers_check::internal::CompactSort;
 use glomers_protocol::NodeId;
 use glomers_world::MachineModel;
+use glomers_world::internal::PublishedPort;
 
 use super::accepted::{Accepted, Tracing};
 use super::template::Template;
@@ -34,6 +35,8 @@ pub(crate) struct Definition {
     pub(crate) is_isolated: bool,
     /// The folders that the hosts of a run share all the same, with their positions in the file.
     pub(crate) volumes: Vec<(String, Range<usize>)>,
+    /// The keys `ports`.
+    pub(crate) ports: Vec<PublishedPort>,
     /// The nodes, role by role. `None` if the plan chooses them.
     pub(crate) nodes: Option<Vec<NodeId>>,
     /// In the order of the file. A test is the last role, and its host follows the nodes.
@@ -46,11 +49,19 @@ pub(crate) struct Definition {
 pub(crate) struct Role {
     /// Whether a sweep spares it power failures.
     pub(crate) is_volatile: bool,
+    /// Whether it is built in or has a `state`, and so runs during the test's [`MIGRATE`].
+    pub(crate) is_store: bool,
     /// The indices of its hosts. The range may extend beyond the last node.
     pub(crate) hosts: Range<usize>,
     pub(crate) servers: Vec<Server>,
-    /// The programs that run on request, by [`SETUP`], [`STATE`], [`RUN`] or [`CHECK`].
+    /// The programs that run on request, by names such as [`SETUP`] and [`RUN`].
     pub(crate) tasks: BTreeMap<&'static str, Task>,
+    /// The files that the `prepare` of a built-in server runs, relative to the cluster file.
+    pub(crate) init: Vec<String>,
+    /// The keys `build`, `prepare` and `files` of a test. A server has its own.
+    pub(crate) build: Option<Task>,
+    pub(crate) prepare: Option<Task>,
+    pub(crate) files: Templates,
     /// The keys `operator.NAME`, in the order of the file.
     pub(crate) operator: Vec<(String, Command)>,
     /// The indices of the roles that must be ready before it starts.
@@ -62,6 +73,8 @@ pub(crate) struct Role {
 
 /// The task that runs once, when the servers of its role are ready.
 pub(crate) const SETUP: &str = "setup";
+/// The task that runs before the first run, and whose changes of the stores are kept.
+pub const MIGRATE: &str = "migrate";
 /// The task that runs under faults.
 pub(crate) const RUN: &str = "run";
 /// The task that runs one of its cases instead.
@@ -156,10 +169,12 @@ pub(crate) struct Task {
     pub(crate) timeout: Option<Duration>,
 }
 
-/// The keys `env` and `directory`.
+/// The keys `env`, `env-file` and `directory`.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Environment {
     pub(crate) variables: Templates,
+    /// The paths of files with further variables, with their positions in the cluster file.
+    pub(crate) files: Vec<(String, Range<usize>)>,
     /// The working directory, with its position in the file. The default is the host's own.
     pub(crate) directory: Option<(Template, Range<usize>)>,
 }
@@ -252,7 +267,9 @@ impl Definition {
         let of_servers = self.servers().flat_map(|Server { prepare, first, others, .. }| {
             [prepare, &first.run, &first.bootstrap, &others.run, &others.bootstrap]
         });
-        let tasks = self.roles.iter().flat_map(|role| role.tasks.values());
+        let tasks = self.roles.iter().flat_map(|Role { tasks, build, prepare, .. }| {
+            tasks.values().chain(build).chain(prepare)
+        });
         let tasks = tasks.chain(self.clients().map(|clients| &clients.task));
         let mut commands: Vec<&Command> =
             of_servers.flatten().chain(tasks.map(|task| &task.run)).collect();
@@ -302,6 +319,12 @@ impl Definition {
             (operator_task(name), task)
         });
         role.tasks.iter().map(|(name, task)| ((*name).to_owned(), task.clone())).chain(of_operator)
+    }
+
+    /// The keys `files` of the host with this index.
+    pub(crate) fn files_on(&self, index: usize) -> impl Iterator<Item = (&String, &Template)> {
+        let of_servers = self.servers_on(index).flat_map(|(.., settings)| &settings.files);
+        of_servers.chain(&self.role_of(index).files)
     }
 
     /// The servers that run on the node with this index.

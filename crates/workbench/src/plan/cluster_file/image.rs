@@ -47,6 +47,13 @@ impl Image {
         Ok(Self { source: Some(source.to_owned()), directory, others: others.transpose()? })
     }
 
+    /// Takes the files of a host that has started with this image.
+    pub(crate) fn update(&mut self, directory: &Path, machine: MachineModel) -> io::Result<()> {
+        let updated = Self::read(directory, machine)?;
+        *self = Self { source: self.source.take().or(updated.source), ..updated };
+        Ok(())
+    }
+
     pub(crate) fn source(&self) -> Option<&Path> {
         self.source.as_deref()
     }

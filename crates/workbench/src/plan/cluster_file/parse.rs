@@ -1,9 +1,10 @@
 //! Parses a cluster file, and reports the first mistake with its line and column.
 //!
 //! This file reads the document and its values. `roles` reads the hosts, `servers` their programs,
-//! and `drivers` the client or the test.
+//! and `drivers` the client or the test. `expansion` first adds the keys of built-ins.
 
 mod drivers;
+mod expansion;
 mod roles;
 mod servers;
 
@@ -15,6 +16,7 @@ use glomers_protocol::NodeId;
 use glomers_world::MachineModel;
 use toml::de::{DeTable, DeValue};
 
+pub use self::roles::port_pair;
 use super::definition::{Command, Definition, Environment, STATE, TASK_TIMEOUT, Templates};
 use super::template::{NamedRole, Scope, Template};
 use super::words::{ShellSyntax, Split, SyntaxKind};
@@ -40,11 +42,12 @@ const NEED_ROLES: [&str; 11] = [
     "bootstrap",
 ];
 
-pub(super) fn definition(text: &str) -> Result<Definition, Mistake> {
-    let document = DeTable::parse(text)
-        .map_err(|error| Mistake::new(text, error.span().unwrap_or_default(), error.message()))?;
-    Reader { text, has_roles: true, roles: Vec::new(), nodes: Vec::new() }
-        .definition(document.get_ref())
+pub(super) fn definition(text: &str, expansion: &str) -> Result<Definition, Mistake> {
+    let mut document = DeTable::parse(text)
+        .map_err(|error| Mistake::new(text, error.span().unwrap_or_default(), error.message()))?
+        .into_inner();
+    expansion::add(&mut document, text, expansion)?;
+    Reader { text, has_roles: true, roles: Vec::new(), nodes: Vec::new() }.definition(&document)
 }
 
 struct Reader<'a> {
@@ -75,6 +78,8 @@ impl Reader<'_> {
         let mut roles =
             if self.has_roles { self.roles(tables)? } else { vec![self.only_role(tables)?] };
         let driver = self.driver(document, &mut roles)?;
+        let ports = if self.has_roles { self.ports(tables)? } else { Vec::new() };
+        self.check_migration(tables, &roles)?;
         let state = roles.iter().find_map(|role| role.tasks.get(STATE));
         if let Some(task) = state.filter(|_| !has("test")) {
             return Err(self.error(task.run.span.clone(), "`state` needs a table [test]"));
@@ -86,7 +91,7 @@ impl Reader<'_> {
         }
         let volumes = volumes.map(|value| self.names(value)).transpose()?.unwrap_or_default();
         let nodes = self.has_roles.then_some(self.nodes);
-        Ok(Definition { date, machine, is_isolated, volumes, nodes, roles, driver })
+        Ok(Definition { date, machine, is_isolated, volumes, ports, nodes, roles, driver })
     }
 
     fn version(&self, document: &DeTable<'_>) -> Result<i64, Mistake> {
@@ -106,10 +111,13 @@ impl Reader<'_> {
         }
     }
 
-    /// Applies the keys `env` and `directory` of a table.
+    /// Applies the keys `env`, `env-file` and `directory` of a table.
     fn environment(&self, table: &DeTable<'_>, into: &mut Environment) -> Result<(), Mistake> {
         if let Some(value) = table.get("env") {
             self.merge(value, &mut into.variables, variable_problem)?;
+        }
+        if let Some(value) = table.get("env-file") {
+            into.files = self.names(value)?;
         }
         if let Some(value) = table.get("directory") {
             into.directory = Some((self.template(value)?, value.span()));

@@ -194,6 +194,25 @@ impl Template {
     }
 }
 
+/// The template whose value is this text.
+pub fn escape_placeholders(text: &str) -> String {
+    let (mut escaped, mut rest) = (String::new(), text);
+    while let Some(start) = rest.find('{') {
+        escaped += &rest[..start];
+        match enclosed(&rest[start..], "{", "}") {
+            Some((word, after)) => {
+                escaped += &format!("{{{{{word}}}}}");
+                rest = after;
+            }
+            None => {
+                escaped.push('{');
+                rest = &rest[start + 1..];
+            }
+        }
+    }
+    escaped + rest
+}
+
 impl Piece {
     /// Consumes the placeholder at the start of `rest`, if there is one. After a dollar sign,
     /// braces belong to a shell's variable.

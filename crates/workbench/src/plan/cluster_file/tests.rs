@@ -7,7 +7,7 @@ use crate::plan::{Plan, numbered_nodes};
 const CLIENT: &str = "[client]\nrun = 'client'\n";
 
 fn parse(servers: &str) -> Result<Definition, Mistake> {
-    parse::definition(&format!("version = 1\n{servers}\n{CLIENT}"))
+    parse::definition(&format!("version = 1\n{servers}\n{CLIENT}"), "")
 }
 
 /// Calls `expand` for the second of three nodes.
@@ -168,7 +168,7 @@ fn mistakes_have_a_line_and_a_column() {
         ("version = 1\n[server.a]\nrun = 'a'", "[client]"),
         ("version = 1\n[client]\nrun = 'a'", "[server.NAME]"),
     ] {
-        let mistake = parse::definition(text).expect_err(text);
+        let mistake = parse::definition(text, "").expect_err(text);
         assert!(mistake.problem.contains(expected), "{text}: {mistake}");
     }
 }
@@ -179,6 +179,7 @@ fn placeholders_count_within_a_role() {
         "version = 2\n[host.db]\nrun = 'db {each api:{node}/{number}}'\n[host.api]\ncount = 3\n\
          run = 'api {number}/{count} {first.node} {others:{node}} {each db:{ip}}'\n\
          [test]\nrun = 'test'",
+        "",
     )
     .expect("the file is valid");
     let nodes = definition.nodes.as_ref().expect("version 2 names its nodes");
@@ -242,4 +243,31 @@ fn a_search_may_not_remove_the_last_host_of_a_role() {
         assert_eq!([0, 1, 2].map(|index| plan.may_remove_node(index)), removable, "{servers}");
         assert_eq!(plan.min_node_count(), min_count, "{servers}");
     }
+}
+
+#[test]
+fn an_escaped_text_has_no_placeholders() {
+    for text in ["{node} {name}", "{{ip}}", "${word} {{{a}}}", "{ip", "{ a } {A} {}"] {
+        let escaped = template::escape_placeholders(text);
+        assert_eq!(on_second_node(&escaped, Template::text), text, "{escaped}");
+    }
+}
+
+#[test]
+fn the_keys_of_a_file_override_those_of_its_expansion() {
+    let expansion = "[host.db]\nrun = 'db'\nstate = 'dump'\nenv = { A = 'a', B = 'b' }\n\
+        ready = { log = 'up' }\n[test]\nrun = 'suite {wrong}'";
+    let text = "version = 4\n[host.db]\nbuiltin = 'x'\nargs = '-v'\nstate = false\nenv.B = 'own'\n\
+        ready.port = 1\n[test]\nrunner = 'y'\n";
+
+    let definition = parse::definition(&format!("{text}run = 'own'"), expansion).unwrap();
+    let (role, scope) = (&definition.roles[0], Scope::without_nodes(Path::new("/")));
+    let settings = &role.servers[0].first;
+    let values = settings.environment.variables.values().map(|value| value.text(scope));
+    assert_eq!(Vec::from_iter(values), ["a", "own"]);
+    assert!(role.tasks.is_empty() && settings.ready.log.is_none());
+
+    // A mistake in the expansion is at the line of its runner, and none is read without one.
+    assert_eq!(parse::definition(text, expansion).unwrap_err().line, 9);
+    assert_eq!(parse::definition(text, "").unwrap_err().line, 3);
 }

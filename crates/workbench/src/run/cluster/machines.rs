@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 
 use super::host::State;
 use super::{Cluster, Hosting};
-use crate::plan::cluster_file::TEST;
 use crate::plan::cluster_file::definition::SETUP;
 use crate::plan::{Behavior, Kind, Plan};
 use crate::run::servers::Servers;
@@ -49,12 +48,7 @@ impl Cluster {
         servers.has_deploys = has_deploys;
         let mut options = TcpOptions::new(servers.hosts.clone());
         options.exempts_clients = plan.drivers().is_empty();
-        if let Some(preferred) =
-            servers.localhost().filter(|_| plan.has(Behavior::FORWARDED_LOCALHOST))
-        {
-            (options.test, options.localhost) = (Some(TEST.into()), preferred.to_vec());
-        }
-        world.enable_tcp(options);
+        servers.enable_tcp(options, plan.has(Behavior::FORWARDED_LOCALHOST), world);
         self.real_servers = Some(servers);
         Ok(())
     }

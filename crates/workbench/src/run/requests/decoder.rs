@@ -29,6 +29,8 @@ const MAX_BUFFERED_BYTES: usize = 16 << 20;
 const MAX_HANDSHAKE_REQUESTS: usize = 12;
 /// The name of a write that executes nothing.
 const PREPARATION: &str = "preparation";
+/// The header of a mark.
+const MARK: &[u8] = b"\nGlomers-Mark:";
 
 /// What the earlier traffic says about a request.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -45,6 +47,8 @@ pub(crate) struct Content {
     /// Whether its sender has sent it before: on this connection, as with a poll, or at the same
     /// position of another one, as with a handshake.
     pub(crate) is_recurring: bool,
+    /// Whether a test has sent it to itself, only to mark a direct call as an operation.
+    pub(crate) is_mark: bool,
     /// The digest of the SQL that it executes, if its connection is framed.
     pub(crate) statement: Option<StatementDigest>,
 }
@@ -133,6 +137,7 @@ impl Decoder {
                         fingerprint: *fingerprint,
                         position,
                         is_recurring,
+                        is_mark: head.windows(MARK.len()).any(|it| it.eq_ignore_ascii_case(MARK)),
                         ..Content::default()
                     };
                     let name = name::of(head, secrets);
@@ -198,6 +203,7 @@ impl Decoder {
             is_preparation: false,
             is_indirect,
             is_recurring,
+            is_mark: false,
             statement,
         };
         Some(Request { id, name, content, data })

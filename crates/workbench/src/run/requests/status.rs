@@ -70,6 +70,20 @@ pub(in crate::run) fn without_progress(mut reply: &[u8]) -> &[u8] {
     reply
 }
 
+/// The message, if a reply begins with an error of PostgreSQL, MySQL or Redis.
+pub(in crate::run) fn database_error(reply: &[u8]) -> Option<&[u8]> {
+    match without_progress(reply) {
+        [b'E', 0, 0, _, _, fields @ ..] if fields.starts_with(b"S") => {
+            fields.split(|byte| *byte == 0).find_map(|field| field.strip_prefix(b"M"))
+        }
+        [_, _, 0, _, 0xff, _, _, b'#', _, _, _, _, _, message @ ..] => Some(message),
+        [b'-', message @ ..] if message.first().is_some_and(u8::is_ascii_uppercase) => {
+            message.split(|byte| *byte == b'\r').next()
+        }
+        _ => None,
+    }
+}
+
 /// Whether a reply begins as an error does in HTTP (5xx, 408 or 429), Redis, PostgreSQL or MySQL.
 pub(in crate::run) fn is_refusal(reply: &[u8]) -> bool {
     match http_status(reply) {

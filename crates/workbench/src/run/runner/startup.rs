@@ -13,6 +13,7 @@ use crate::run::cluster::{INIT_TIMEOUT, SnapshotReader};
 use crate::run::ending::Ending;
 use crate::run::event::Event;
 use crate::run::nemeses::{Fault, Nemesis, stalling};
+use crate::run::obstacles::Obstacles;
 use crate::run::preparation::why_not_ready;
 use crate::run::requests::{Decoder, RequestLog};
 use crate::run::servers::exit::Exit;
@@ -45,7 +46,15 @@ impl Runner<'_> {
         self.cluster.configure(&self.plan, has_deploys, &mut self.world)?;
         self.startup_decoder = Decoder::follow(&self.plan, &mut self.world);
         match self.plan.cluster {
-            Some(_) => self.start_servers()?,
+            Some(_) => {
+                let may_have_faults =
+                    !self.plan.nemesis.is_empty() || !self.plan.faults().is_empty();
+                if self.plan.has(Behavior::OBSTACLES) && !may_have_faults {
+                    let hosts = &self.cluster.servers().hosts;
+                    self.obstacles = Some(Obstacles::watch(hosts, &mut self.world));
+                }
+                self.start_servers().map_err(|stop| self.with_obstacles(stop))?;
+            }
             None => self.launch(0..self.plan.nodes.len())?,
         }
         for index in self.cluster.initialized() {
@@ -71,7 +80,7 @@ impl Runner<'_> {
             .fresh_chance
             .map(|chance| (self.origin + chance.after + just_after, chance.seed));
         self.observer.event(&Event::Ready { after: self.origin });
-        self.test = TestHost::watch(&self.plan, &mut self.world);
+        self.test = TestHost::watch(&self.plan, self.obstacles.take(), &mut self.world);
         let decoder = std::mem::take(&mut self.startup_decoder).take();
         self.requests = self.test.is_some().then(|| RequestLog::start(&mut self.world, &decoder));
         self.snapshots =
@@ -114,6 +123,15 @@ impl Runner<'_> {
             }
         }
         Ok(self.cluster.launch_clients(&mut self.world)?)
+    }
+
+    fn with_obstacles(&mut self, mut stop: Stop) -> Stop {
+        if let Stop::Early(Ending::NotStarted { reason, .. }) = &mut stop
+            && let Some(obstacles) = &self.obstacles
+        {
+            *reason += &obstacles.explain(&mut self.world);
+        }
+        stop
     }
 
     /// The ending, if a host has exited before the first operation.

@@ -11,10 +11,12 @@ use glomers_world::{HostSpec, ProcessSpec};
 use serde::{Deserialize, Serialize};
 
 use crate::plan::ClusterFile;
+use crate::plan::cluster_file::TEST;
 use crate::plan::cluster_file::definition::{
     CASE, Command, Definition, Environment, RUN, Role, Server, Task,
 };
 use crate::plan::cluster_file::template::Scope;
+use crate::plan::cluster_file::variables::{Variables, read_env_file, substitute};
 use crate::plan::document::Mistake;
 
 /// The commands of a shell that often precede a program, and are not programs themselves.
@@ -89,22 +91,48 @@ pub(super) fn of_task(
     Ok(ServerCommand { name: name.to_owned(), is_unprivileged, timeout, ..command })
 }
 
-/// The `prepare` commands of a role. Each has those variables of its server that don't depend on a
-/// node.
+/// The `prepare` commands of a role. Each has those of its variables that don't depend on a node.
 pub(super) fn preparations(
     file: &ClusterFile,
     definition: &Definition,
     role: &Role,
 ) -> Result<Vec<ServerCommand>, Mistake> {
-    let scope = Scope::without_nodes(file.directory());
-    let commands = role.servers.iter().filter_map(|server| {
-        let mut variables = server.others.environment.variables.clone();
-        variables.retain(|_, value| value.is_constant());
-        let environment = Environment { variables, directory: None };
-        let command = resolve(file, definition, server.prepare.as_ref()?, &environment, scope);
-        Some(command.map(|command| command.of(server)))
-    });
-    commands.collect()
+    let prepare = |command, mut environment: Environment| {
+        environment.variables.retain(|_, value| value.is_constant());
+        environment.directory.take_if(|(path, _)| !path.is_constant());
+        resolve(file, definition, command, &environment, Scope::without_nodes(file.directory()))
+    };
+
+    let mut commands = Vec::new();
+    for server in &role.servers {
+        let Some(command) = &server.prepare else { continue };
+        let environment = Environment { directory: None, ..server.others.environment.clone() };
+        commands.push(prepare(command, environment)?.of(server));
+    }
+    if let Some(Task { run, environment, .. }) = &role.prepare {
+        commands
+            .push(ServerCommand { name: TEST.to_owned(), ..prepare(run, environment.clone())? });
+    }
+    Ok(commands)
+}
+
+/// The variables of the keys `env-file` and `env`.
+pub(super) fn variables(
+    file: &ClusterFile,
+    environment: &Environment,
+    scope: Scope<'_>,
+) -> Result<Variables, Mistake> {
+    let mut of_files = Variables::new();
+    for (path, span) in &environment.files {
+        read_env_file(&scope.here.join(path), &mut of_files)
+            .map_err(|problem| Mistake::new(&file.text, span.clone(), problem))?;
+    }
+
+    let mut variables = of_files.clone();
+    for (name, value) in &environment.variables {
+        variables.insert(name.clone(), substitute(&value.text(scope), &of_files));
+    }
+    Ok(variables)
 }
 
 /// A host on which `launcher` runs these commands.
@@ -124,20 +152,19 @@ fn resolve(
     file: &ClusterFile,
     definition: &Definition,
     command: &Command,
-    Environment { variables, directory }: &Environment,
+    environment: &Environment,
     scope: Scope<'_>,
 ) -> Result<ServerCommand, Mistake> {
     let mistake = |problem| Mistake::new(&file.text, command.span.clone(), problem);
     let mut arguments = command.line.words(scope).map_err(mistake)?;
-    let search_path = variables.get("PATH").map(|path| OsString::from(path.text(scope)));
+    let variables = variables(file, environment, scope)?;
+    let search_path = variables.get("PATH").map(OsString::from);
     let search_path = search_path.or_else(|| env::var_os("PATH")).unwrap_or_default();
     let program = find(&plain_path::decode(&arguments.remove(0)), scope.here, &search_path)
         .map_err(mistake)?;
     // A shim would look for the project's version in the host's directory, and at each start.
     let selected = definition.is_isolated.then(|| behind_shim(&program, scope.here)).flatten();
-    let variables = variables.iter().map(|(name, value)| (name.clone(), value.text(scope)));
-    let variables = variables.collect();
-    let directory = directory.as_ref().map(|(path, span)| {
+    let directory = environment.directory.as_ref().map(|(path, span)| {
         let path = scope.here.join(plain_path::decode(&path.text(scope)));
         let problem = format!("{} is not a directory", path.display());
         if path.is_dir() { Ok(path) } else { Err(Mistake::new(&file.text, span.clone(), problem)) }
@@ -146,7 +173,7 @@ fn resolve(
         name: String::new(),
         program: selected.unwrap_or(program),
         arguments,
-        variables,
+        variables: variables.into_iter().collect(),
         is_unprivileged: false,
         probe: None,
         directory: directory.transpose()?,
@@ -185,7 +212,8 @@ fn find(name: &str, here: &Path, search_path: &OsStr) -> Result<PathBuf, String>
     }
 }
 
-fn is_executable(path: &Path) -> bool {
+/// Whether a path leads to a program.
+pub fn is_executable(path: &Path) -> bool {
     fs::metadata(path).is_ok_and(|file| {
         #[cfg(unix)]
         if std::os::unix::fs::PermissionsExt::mode(&file.permissions()) & 0o111 == 0 {

@@ -1,8 +1,13 @@
-//! Runs the `prepare` commands of a cluster file.
+//! Runs the `prepare` commands of a cluster file, and then its `migration`.
 //!
 //! They run under virtual time with a fixed seed. Otherwise their files would contain the time of
 //! day and random ids, and a run could not be replayed by a later command.
 
+mod migration;
+
+use std::fs;
+use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
@@ -18,6 +23,7 @@ use super::command::{self, ServerCommand};
 use super::exit::{self, Exit};
 use super::folders;
 use super::logs::{Logs, quote_end};
+use crate::plan::cluster_file::definition::MIGRATE;
 use crate::plan::cluster_file::image::Image;
 use crate::plan::document::Mistake;
 use crate::plan::span::Span;
@@ -50,7 +56,8 @@ pub enum PrepareError {
 
 /// Runs the `prepare` commands of a file in the new directory of `launcher`, and attaches the
 /// result to `file`. Every node of every run starts with a copy of its role's files. `on_start` is
-/// called with the name of each server whose command starts. A nonzero `signal` interrupts it.
+/// called with the name of each server whose command starts, and with `migrate` before the test's
+/// migration. A nonzero `signal` interrupts it.
 ///
 /// # Errors
 /// If a command fails, or does not end within ten virtual minutes.
@@ -119,6 +126,7 @@ fn prepare_with(
         }
         let commands = command::preparations(file, &definition, role)?;
         let folders = folders::of(file, &definition, &launcher.directory, &commands, None)?;
+        copy_init_files(file, &role.init, &launcher.directory)?;
         for command in &commands {
             on_start(&command.name);
             warnings.extend(run(command, &folders, definition.machine, times, &launcher, signal)?);
@@ -130,12 +138,64 @@ fn prepare_with(
         };
         images.push(image.map_err(|it| failed("the files that `prepare` created", it))?);
     }
-    for (_, real) in shared.system.iter().flat_map(|system| &system.volumes) {
+    let volumes = shared.system.iter().flat_map(|system| &system.volumes).map(|(_, real)| real);
+    for real in volumes.clone() {
         let image = Image::read(real, MachineModel::Private);
         images.push(image.map_err(|it| failed("the files of `volumes`", it))?);
     }
     file.images = Some(images.into());
+
+    if definition.roles.iter().any(|role| role.tasks.contains_key(MIGRATE)) {
+        on_start(MIGRATE);
+        let world = new_world(&shared, definition.machine, times, signal);
+        let directories = migration::run(file, world, launcher, signal)?;
+        let images = file.images.as_mut().and_then(Arc::get_mut).expect("the migration has ended");
+        for (role, directory) in directories {
+            let updated = images[role].update(&directory, definition.machine);
+            updated.map_err(|it| failed("the files that `migrate` created", it))?;
+        }
+        for (image, volume) in images[definition.roles.len()..].iter_mut().zip(volumes) {
+            let updated = image.update(volume, MachineModel::Private);
+            updated.map_err(|it| failed("the files of `volumes`", it))?;
+        }
+    }
     Ok(warnings)
+}
+
+/// An unprivileged server may be unable to read the project, so it gets numbered copies.
+fn copy_init_files(file: &ClusterFile, names: &[String], host: &Path) -> Result<(), PrepareError> {
+    let folder = host.join("init");
+    for (index, name) in names.iter().enumerate() {
+        let path = file.directory().join(name);
+        let copy =
+            folder.join(format!("{index:05}-{}", path.file_name().unwrap_or_default().display()));
+        fs::create_dir_all(&folder)
+            .and_then(|()| fs::copy(&path, copy))
+            .map_err(|error| PrepareError::Failed(format!("can't copy {name:?}: {error}")))?;
+    }
+    Ok(())
+}
+
+fn new_world(
+    folders: &Folders,
+    machine: MachineModel,
+    times: &Times,
+    signal: &'static AtomicUsize,
+) -> World {
+    let mut options = WorldOptions::new(ClockKind::Virtual, 0);
+    options.limits.cpu_time = CPU_LIMIT;
+    let mut world = World::new(options, Journal::hash_only());
+
+    // The files of older versions must stay as they were when their runs were recorded.
+    let is_current = folders.system.as_ref().is_some_and(|it| it.copies_all);
+    let surroundings = surroundings(&mut world);
+    (surroundings.is_refined, surroundings.features.has_ticking_counter) = (is_current, is_current);
+    surroundings.checkout.clone_from(&times.checkout);
+
+    world.set_interrupt(signal);
+    world.set_machine_model(machine);
+    world.set_date(times.date.unwrap_or_default().unix_time());
+    world
 }
 
 fn run(
@@ -146,24 +206,14 @@ fn run(
     launcher: &ProcessSpec,
     signal: &'static AtomicUsize,
 ) -> Result<Vec<String>, PrepareError> {
-    let mut options = WorldOptions::new(ClockKind::Virtual, 0);
-    options.limits.cpu_time = CPU_LIMIT;
-    let mut world = World::new(options, Journal::hash_only());
+    let mut world = new_world(folders, machine, times, signal);
     let node = NodeId::from("prepare");
     super::require_own_directory(&node, launcher).map_err(RunError::from)?;
     if command.is_unprivileged {
-        std::fs::create_dir_all(&launcher.directory)
+        fs::create_dir_all(&launcher.directory)
             .and_then(|()| folders::give_away(&launcher.directory))
             .map_err(|error| PrepareError::Failed(error.to_string()))?;
     }
-    // The files of older versions must stay as they were when their runs were recorded.
-    let is_current = folders.system.as_ref().is_some_and(|it| it.copies_all);
-    let surroundings = surroundings(&mut world);
-    (surroundings.is_refined, surroundings.features.has_ticking_counter) = (is_current, is_current);
-    surroundings.checkout.clone_from(&times.checkout);
-    world.set_interrupt(signal);
-    world.set_machine_model(machine);
-    world.set_date(times.date.unwrap_or_default().unix_time());
     world.enable_tcp(TcpOptions::new(vec![node.clone()]));
     let logs = Logs::of(&mut world);
     logs.clear(&node);

@@ -26,8 +26,8 @@ enum Stage {
     /// A role that it needs is not ready.
     Blocked,
     Starting(Starting),
-    /// Its `setup` command has been running on this host since this time.
-    SettingUp(HostIndex, Time),
+    /// Its `setup` command is running on this host.
+    SettingUp(HostIndex),
     Ready,
 }
 
@@ -50,6 +50,12 @@ pub(crate) enum Progress {
 impl Readiness {
     pub(crate) fn new(servers: &Servers) -> Self {
         Self(servers.definition.roles.iter().map(|_| Stage::Blocked).collect())
+    }
+
+    /// Starts only the stores.
+    pub(super) fn of_stores(servers: &Servers) -> Self {
+        let roles = servers.definition.roles.iter();
+        Self(roles.map(|role| if role.is_store { Stage::Blocked } else { Stage::Ready }).collect())
     }
 
     pub(crate) fn check(&mut self, servers: &Servers, world: &World) -> Progress {
@@ -88,12 +94,12 @@ impl Readiness {
             Stage::Blocked => Progress::Waiting(Time::MAX),
             Stage::Starting(starting) => match (starting.check(world), world.find(&first)) {
                 (Progress::Ready, Some(host)) if role.tasks.contains_key(SETUP) => {
-                    self.0[index] = Stage::SettingUp(host, world.now());
+                    self.0[index] = Stage::SettingUp(host);
                     Progress::SetUp(first)
                 }
                 (progress, _) => progress,
             },
-            Stage::SettingUp(host, start) => {
+            Stage::SettingUp(host) => {
                 let outcome = match servers.logs.has_succeeded(&first, SETUP) {
                     Some(true) => return Progress::Ready,
                     None if world.is_alive(*host) => return Progress::Waiting(Time::MAX),
@@ -101,11 +107,7 @@ impl Readiness {
                     Some(false) => "failed",
                 };
                 let log = quote_end(&servers.logs.lines(&first, SETUP));
-                let refusal = world.last_localhost_refusal().filter(|(at, _)| at >= start);
-                let refusal = refusal.map_or_else(String::new, |(_, port)| {
-                    format!(" It connected to localhost:{port}, but no host listens on that port.")
-                });
-                let reason = format!("The `setup` command on {first} {outcome}.{refusal}{log}");
+                let reason = format!("The `setup` command on {first} {outcome}.{log}");
                 Progress::Failed { node: first, reason, hint: None }
             }
             Stage::Ready => Progress::Ready,

@@ -89,7 +89,8 @@ pub(in crate::search) fn points(
     let writes = executed.iter().filter(|&&index| causes_sync(entries, index));
     let writes = BTreeSet::from_iter(writes.map(|&index| words_of(&entries[index])));
     let enclosing = enclosing_requests(entries);
-    for index in executed {
+    // A direct call has no connection that could fail.
+    for index in executed.into_iter().filter(|&index| !entries[index].content.is_mark) {
         let (entry, within) = (&entries[index], enclosing[index].map(&words_of));
         let (words, mut context, mut position) = (words_of(entry), Context::default(), usize::MAX);
         if entry.kind == PointKind::Request {

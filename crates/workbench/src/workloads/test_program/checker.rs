@@ -24,8 +24,16 @@ use crate::workloads::clients::is_timeout;
 
 /// The key in the results that lists the messages of the first failures that a fault explains.
 pub(crate) const ALLOWED_FAILURES: &str = "allowed-failures";
-/// The key of a failed execution's last port of `localhost` on which no host had listened.
+/// Before revision 8, the key of a failed execution's last closed port of `localhost`.
 pub(crate) const CLOSED_PORT: &str = "closed-localhost-port";
+/// The key of the sentences on what went wrong at any host before an execution failed.
+pub(crate) const OBSTACLES: &str = "obstacles";
+/// The key of a failed execution that has printed an error about Docker.
+pub(crate) const MENTIONS_CONTAINERS: &str = "mentions-containers?";
+/// What to do about such an execution.
+pub const CONTAINER_ADVICE: &str = "A test can't start containers under virtual time. Declare \
+    each as a host in the cluster file, and let the test use its address if a variable such as \
+    DATABASE_URL is set.";
 const MAX_ALLOWED_FAILURES: usize = 50;
 
 /// Parts of the messages with which systems and libraries report a failed request, in lower case.
@@ -171,32 +179,15 @@ impl Executions {
         if is_timeout(completion) {
             let sentence = "The host of the test did not report the end of an execution.";
             self.doubts.push(Finding::new(sentence, failed.operations));
-        } else if let Some(cases) = cases.filter(|_| self.is_disturbed || is_in_sweep) {
+        } else if let Some(cases) = cases.as_ref().filter(|_| self.is_disturbed || is_in_sweep) {
             for case in cases {
-                self.add(failed.of_case(&case), &case);
+                self.add(failed.of_case(case), case);
             }
         } else if !self.is_disturbed {
-            let closed_port = completion.get(CLOSED_PORT).map(|port| {
-                format!(
-                    "localhost:{port} refused the test's connection, because no host listens on \
-                     that port. Check the port, and that `ready` waits for it."
-                )
-            });
-            let advice = if completion.f != CHECK && self.ok_count > 0 {
-                "an earlier execution succeeded. Each one finds the data of those before it, so \
-                 use fresh keys, or set `repeat = false` in [test]."
-            } else if let Some(advice) = &closed_port {
-                advice
-            } else if Requests::of(completion).is_none()
-                && failed.outcome.to_lowercase().contains("refused")
-            {
-                "the test runs on a host of its own. If it connects to `localhost`, use the name \
-                 of the server's host instead."
-            } else {
-                "it must pass before faults can reveal anything. `glomers logs test` prints its \
-                 whole output."
-            };
-            self.doubts = vec![failed.finding("Without any fault, the"), hint(advice)];
+            // A runner's last lines are often only its summary.
+            let first = cases.iter().flatten().next().filter(|case| case.is_named());
+            let outcome = first.map_or(failed.outcome, CaseResult::outcome);
+            self.doubts = self.without_faults(Failed { outcome, ..failed }, completion);
         } else {
             let is_calm = self.active_faults <= 0;
             let since =
@@ -210,6 +201,42 @@ impl Executions {
             let reason = released::of(completion, circumstances);
             self.add(failed, &CaseResult { reason, ..whole(completion) });
         }
+    }
+
+    /// The findings on an execution that has failed although nothing has disturbed it.
+    fn without_faults(&self, failed: Failed, completion: &Operation) -> Vec<Finding> {
+        let obstacles = completion.get(OBSTACLES).and_then(Value::as_sequence).unwrap_or_default();
+        let obstacles = Vec::from_iter(obstacles.iter().filter_map(Value::as_str));
+
+        let advice = if completion.f != CHECK && self.ok_count > 0 {
+            "an earlier execution succeeded. Each one finds the data of those before it, so use \
+             fresh keys, or set `repeat = false` in [test]."
+                .to_owned()
+        } else if completion.get(MENTIONS_CONTAINERS).is_some() {
+            format!("the test's output mentions Docker. {CONTAINER_ADVICE}")
+        } else if let Some(port) = completion.get(CLOSED_PORT) {
+            format!(
+                "localhost:{port} refused the test's connection, because no host listens on that \
+                 port. Check the port, and that `ready` waits for it."
+            )
+        } else if Requests::of(completion).is_none()
+            && failed.outcome.to_lowercase().contains("refused")
+        {
+            "the test runs on a host of its own. If it connects to `localhost`, use the name of \
+             the server's host instead."
+                .to_owned()
+        } else {
+            "it must pass before faults can reveal anything. `glomers logs` prints the output of \
+             all hosts."
+                .to_owned()
+        };
+
+        // The obstacles say more than the lines of output that follow the message.
+        let mut lines = failed.outcome.lines().map(str::to_owned);
+        let obstacles = obstacles.iter().map(|sentence| format!("Before that, {sentence}"));
+        let lines = Vec::from_iter(lines.next().into_iter().chain(obstacles).chain(lines));
+        let failed = Failed { outcome: lines.join("\n"), ..failed };
+        vec![failed.finding("Without any fault, the"), hint(&advice)]
     }
 
     fn add(&mut self, failed: Failed, result: &CaseResult) {

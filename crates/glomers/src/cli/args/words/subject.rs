@@ -6,6 +6,7 @@ use super::Word;
 use super::names::{self, challenge};
 use crate::cli::args::program::missing_advice;
 use crate::cli::args::sources::{Entry, NODE_ARGUMENTS, Source, Sources};
+use crate::cli::cluster::DEFAULT_FILE;
 use crate::cli::error::CliError;
 use crate::course::challenges::Challenge;
 use crate::text::shell;
@@ -91,6 +92,17 @@ pub(crate) fn add_official_options(sources: &mut Sources, challenge: &Challenge)
     }
 }
 
+/// Gives `test` and `sweep` the cluster file in a directory, if they have no other program.
+pub(crate) fn add_default_cluster(sources: &mut Sources, directory: &Path) {
+    let has_program = sources.has("bin") || sources.has("cluster");
+    if matches!(sources.command_name(), "test" | "sweep")
+        && !has_program
+        && directory.join(DEFAULT_FILE).is_file()
+    {
+        sources.add_below(vec![Entry::new(Source::File, "cluster", &[DEFAULT_FILE])]);
+    }
+}
+
 /// Checks that `test` and `sweep` have a program and a workload, after all sources are read.
 ///
 /// # Errors
@@ -102,10 +114,13 @@ pub(crate) fn require_subject(sources: &Sources) -> Result<(), CliError> {
     match sources.get("bin") {
         _ if !matches!(command, "test" | "sweep") || sources.has("cluster") => Ok(()),
         None => Err(CliError::Arguments(format!(
-            "no program to test. Pass one with --bin, for example:\n  {} {} --bin ./my-node",
+            "no program to test. Pass one with --bin, for example:\n  {} {} --bin ./my-node\n\
+             For a service with integration tests, run `{}` first.",
             shell::own_name(),
-            shell::command_line(sources.to_argv()[1..].iter().take_while(|word| *word != "--"))
+            shell::command_line(sources.to_argv()[1..].iter().take_while(|word| *word != "--")),
+            shell::own("init")
         ))),
+        Some(Entry { values, .. }) if is_yaml(&values[0]) => Err(not_a_cluster_file(&values[0])),
         Some(Entry { source: Source::Word, values, .. }) if !has_subject => {
             // A program is often named after its workload.
             let program = &values[0];
@@ -119,6 +134,18 @@ pub(crate) fn require_subject(sources: &Sources) -> Result<(), CliError> {
         }
         Some(_) => Ok(()),
     }
+}
+
+fn is_yaml(path: &str) -> bool {
+    Path::new(path).extension().is_some_and(|it| it == "yml" || it == "yaml")
+}
+
+fn not_a_cluster_file(path: &str) -> CliError {
+    let path = shell::quoted(path);
+    CliError::Arguments(format!(
+        "{path} is not a cluster file. To translate a Compose file or a workflow, run:\n  {}",
+        shell::own(&format!("init --from {path}"))
+    ))
 }
 
 fn no_program(text: &str, following: &[String]) -> CliError {

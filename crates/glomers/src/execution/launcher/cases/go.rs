@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Deserialize;
 
 use self::test::{Case, State, Test};
+use super::GROUP_SEPARATOR;
 use super::reports::Reports;
 use super::text::{self, indentation};
 
@@ -92,8 +93,23 @@ impl Go {
     }
 
     pub(super) fn finish(self, now_us: u64) -> Reports {
+        let packages = self.packages.into_iter().map(|(name, it)| (name, it.finish(now_us)));
+        let packages = Vec::from_iter(packages);
+        let mut owners = BTreeMap::<_, BTreeSet<_>>::new();
+        for (index, (_, own)) in packages.iter().enumerate() {
+            for case in &own.cases {
+                owners.entry(case.name.clone()).or_default().insert(index);
+            }
+        }
+
+        // A name that several packages have gets its package as its group.
         let mut reports = Reports::default();
-        self.packages.into_values().for_each(|package| reports.append(package.finish(now_us)));
+        for (package, mut own) in packages {
+            for case in own.cases.iter_mut().filter(|case| owners[&case.name].len() > 1) {
+                case.name = [&package, GROUP_SEPARATOR, &case.name].concat();
+            }
+            reports.append(own);
+        }
         reports
     }
 }

@@ -17,9 +17,9 @@ use roxmltree::{Document, Node};
 
 pub(super) use self::times::Period;
 use self::times::Writer;
-use super::CLASS_SEPARATOR;
 use super::reports::Reports;
 use super::text::{self, indentation};
+use super::{CLASS_SEPARATOR, NESTED_CLASS_SEPARATOR};
 use crate::platform::clock::time_of_day;
 
 const FAILURES: [&str; 2] = ["failure", "error"];
@@ -107,6 +107,10 @@ pub(super) fn parse(
     let mut reports = Reports::default();
     file.read_cases(&mut reports);
     file.read_suite_failures(&mut reports);
+    if has_groups_of_node(root) {
+        let advice = "Use `runner = \"node\"`, or the reporter `tap`";
+        reports.mark_truncated(format!("Node's JUnit XML omits the failures of groups. {advice}"));
+    }
     let has_cases = root.descendants().any(|node| node.has_tag_name("testcase"));
     Ok((has_cases || !reports.cases.is_empty()).then_some(reports))
 }
@@ -131,7 +135,9 @@ impl File<'_> {
             }
             self.read_attempts(case, &EARLIER_ATTEMPTS, reports);
             let mut messages = self.failures(case);
-            let status = if !messages.is_empty() {
+            let status = if is_todo(case) {
+                continue;
+            } else if !messages.is_empty() {
                 CaseStatus::Failed
             } else if has_child(case, "skipped") {
                 continue;
@@ -211,8 +217,23 @@ fn name(element: Node<'_, '_>) -> String {
     let [class, name] =
         ["classname", "name"].map(|key| element.attribute(key).unwrap_or_default().trim());
     let name = name.strip_suffix("()").unwrap_or(name);
-    let has_class = !class.is_empty() && class != name;
-    if has_class { [class, CLASS_SEPARATOR, name].concat() } else { name.to_owned() }
+    match class {
+        _ if class.is_empty() || class == name => name.to_owned(),
+        _ if class.contains(CLASS_SEPARATOR) => [class, NESTED_CLASS_SEPARATOR, name].concat(),
+        _ => [class, CLASS_SEPARATOR, name].concat(),
+    }
+}
+
+/// Node.js writes a group as a `testsuite` that has no result of its own. So the failure of a
+/// parent or of a hook is lost, if a case has also failed.
+fn has_groups_of_node(root: Node<'_, '_>) -> bool {
+    let mut comments = root.children().filter(Node::is_comment).filter_map(|it| it.text());
+    comments.any(|text| text.trim().starts_with("duration_ms ")) && has_child(root, "testsuite")
+}
+
+/// Node.js reports a failure even of a case that is expected to fail.
+fn is_todo(case: Node<'_, '_>) -> bool {
+    children(case, &["skipped"]).any(|skipped| skipped.attribute("type") == Some("todo"))
 }
 
 /// Whether a suite counts failures that no element in it describes or counts.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use glomers_workbench::internal::{CaseReport, CaseStatus};
+use glomers_workbench::internal::{CaseReport, CaseStatus, GROUP_SEPARATOR};
 
 /// The limit for all reports as JSON: half of the longest line that the workbench reads.
 pub(super) const MAX_BYTES: usize = 8 << 20;
@@ -44,6 +44,13 @@ impl Reports {
         self.truncation = self.truncation.take().or(other.truncation);
         self.lacks_plan |= other.lacks_plan;
         other.cases.into_iter().for_each(|case| self.push(case));
+    }
+
+    /// Puts all cases into a group.
+    pub(super) fn qualify(&mut self, group: &str) {
+        for case in &mut self.cases {
+            case.name = [group, GROUP_SEPARATOR, &case.name].concat();
+        }
     }
 
     /// Records that results are missing. The first reason is kept.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use glomers_workbench::internal::CasePlaceholder;
 use glomers_workbench::run::servers::ServerCommand;
 
-use super::{CLASS_SEPARATOR, GROUP_SEPARATOR};
+use super::{CLASS_SEPARATOR, GROUP_SEPARATOR, NESTED_CLASS_SEPARATOR};
 
 const SHELLS: [&str; 7] = ["ash", "bash", "dash", "fish", "ksh", "sh", "zsh"];
 /// These programs paste their arguments into the command line of a shell.
@@ -28,9 +28,11 @@ pub(in crate::execution::launcher) fn select(
     is_from_xml: bool,
 ) -> Result<ServerCommand, String> {
     let (class, name) = if is_from_xml {
-        case.split_once(CLASS_SEPARATOR).unwrap_or(("", case))
+        let nested =
+            case.split_once(NESTED_CLASS_SEPARATOR).filter(|it| it.0.contains(CLASS_SEPARATOR));
+        nested.or_else(|| case.split_once(CLASS_SEPARATOR)).unwrap_or(("", case))
     } else {
-        ("", case.rsplit_once(GROUP_SEPARATOR).map_or(case, |(_, name)| name))
+        case.rsplit_once(GROUP_SEPARATOR).unwrap_or(("", case))
     };
     let directory = command.directory.as_deref().unwrap_or(Path::new("."));
     let case = Case { class, name, is_from_xml, directory };
@@ -113,7 +115,8 @@ impl Case<'_> {
             "" => String::new(),
             class => format!("({}{CLASS_SEPARATOR})?", escape_regex(class)),
         };
-        format!(r"^ *{class}{}(\(\))? *$", escape_regex(self.name))
+        // Vitest reports `group > title`, but matches `group title`.
+        format!(r"^ *{class}{}(\(\))? *$", escape_regex(self.name).replace(" > ", "( >)? "))
     }
 
     /// Go matches each level of a subtest's name with an expression of its own.
@@ -234,6 +237,7 @@ mod tests {
         for (case, is_from_xml, title) in [
             ("/ (GET)", true, "/ (GET)"),
             ("A::pay", true, "A::pay()"),
+            ("a.test.js::deposits > reads", true, "deposits reads"),
             ("bank deposit()", false, "bank #deposit()"),
             (r"bank › a.|[\é", false, r"a.|[\é"),
         ] {
@@ -250,6 +254,7 @@ mod tests {
     fn go_and_junit_have_their_own_syntax() {
         for (placeholder, case, expected) in [
             ("{case.go}", "TestA/b_(c)", Some(r"^TestA$/^b_\(c\)$")),
+            ("{class}#{case}", "bank::api :: tests::pay", Some("bank::api#tests::pay")),
             ("{case.junit}", "A::b", Some("method:A#b()")),
             (
                 "{case.junit}",

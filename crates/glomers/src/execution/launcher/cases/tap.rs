@@ -5,7 +5,6 @@ use std::ops::Range;
 
 use glomers_workbench::internal::{CaseReport, CaseStatus, Message};
 
-use super::GROUP_SEPARATOR;
 use super::reports::Reports;
 use super::text::{self, Block, indentation};
 
@@ -75,6 +74,10 @@ struct Group {
     result_count: usize,
     /// The name in a line `# Subtest: name`, until its result arrives.
     announced: Option<String>,
+    /// The highest number of a result.
+    last_number: usize,
+    /// A result that ends in `{`, and so precedes its subtests, as in Vitest.
+    opened: Option<ResultLine>,
     reports: Reports,
 }
 
@@ -96,6 +99,8 @@ struct ResultLine {
     status: Option<CaseStatus>,
     /// It has neither a number nor a dash, or is indented like a message.
     is_ambiguous: bool,
+    /// Its subtests follow, in braces.
+    has_block: bool,
 }
 
 impl Parser {
@@ -106,6 +111,12 @@ impl Parser {
         let (text, indentation) = (line.trim(), indentation(line));
         let result = ResultLine::parse(line).filter(|it| !(self.is_strict && it.is_ambiguous));
         if let Some(result) = result {
+            if result.has_block {
+                self.declare(indentation).opened = Some(result);
+            } else {
+                self.add_result(result, indentation, now_us);
+            }
+        } else if let Some(result) = self.close_block(text, indentation) {
             self.add_result(result, indentation, now_us);
         } else if let Some(count) = parse_plan(text) {
             self.declare(indentation).set_plan(count);
@@ -125,6 +136,12 @@ impl Parser {
         } else if let Some(case) = &mut self.current {
             case.diagnostics.push(line);
         }
+    }
+
+    /// The result whose subtests end with this line, if it is a `}`.
+    fn close_block(&mut self, text: &str, indentation: usize) -> Option<ResultLine> {
+        let mut groups = self.groups.iter_mut().filter(|_| text == "}");
+        groups.rfind(|group| group.indentation == indentation)?.opened.take()
     }
 
     /// The group of a line that only TAP has, and that is not a result.
@@ -211,6 +228,7 @@ impl Group {
             self.end_plan();
         }
         self.result_count += 1;
+        self.last_number = self.last_number.max(number.unwrap_or(0));
         self.announced = None;
     }
 
@@ -227,7 +245,12 @@ impl Group {
     /// Compares the results with the plan, and forgets both.
     fn end_plan(&mut self) {
         let count = std::mem::take(&mut self.result_count);
+        let last_number = std::mem::take(&mut self.last_number);
         match self.plan.take() {
+            // Mocha has more results than its plan if a hook fails, but they replace none.
+            Some(plan) if plan == count && plan < last_number => self.reports.mark_truncated(
+                format!("reported case {last_number}, which is outside its TAP plan 1..{plan}"),
+            ),
             Some(plan) if plan <= count => {}
             Some(plan) => self.reports.mark_truncated(format!(
                 "reported only {count} of the cases in its TAP plan 1..{plan}"
@@ -240,7 +263,7 @@ impl Group {
     fn adopt(&mut self, subtests: Option<Reports>) {
         let Some(mut subtests) = subtests else { return };
         if let Some(name) = self.announced.take() {
-            qualify(&mut subtests, &name);
+            subtests.qualify(&name);
         }
         self.reports.append(subtests);
     }
@@ -271,7 +294,7 @@ impl Case {
         let Self { name, status, span_us, subtests, diagnostics, .. } = self;
         let (is_group, mut subtests) = (subtests.is_some(), subtests.unwrap_or_default());
         let has_failed_subtest = subtests.cases.iter().any(|it| it.status != CaseStatus::Passed);
-        qualify(&mut subtests, &name);
+        subtests.qualify(&name);
         reports.append(subtests);
         let (status, messages) = match status {
             Some(CaseStatus::Passed) if !is_group => (CaseStatus::Passed, Vec::new()),
@@ -309,6 +332,7 @@ impl ResultLine {
             number,
             name: unescape(name.trim().trim_start_matches("- ")),
             status: counts.then_some(status),
+            has_block: directive.ends_with(" {"),
             is_ambiguous: number.is_none() && !rest.starts_with("- ")
                 || !indentation(line).is_multiple_of(SUBTEST_INDENTATION),
         })
@@ -321,13 +345,8 @@ fn parse_plan(text: &str) -> Option<usize> {
 }
 
 fn unescape(name: &str) -> String {
-    name.trim().replace(r"\#", "#")
-}
-
-fn qualify(subtests: &mut Reports, group: &str) {
-    for case in &mut subtests.cases {
-        case.name = [group, GROUP_SEPARATOR, &case.name].concat();
-    }
+    let parts = name.trim().split(r"\\").map(|part| part.replace(r"\#", "#"));
+    Vec::from_iter(parts).join(r"\")
 }
 
 fn case_message(lines: &[&str]) -> Message {

@@ -93,6 +93,79 @@ fn the_output_of_real_runners_is_read() {
 }
 
 #[test]
+fn a_suite_has_the_same_cases_in_each_reporter_of_its_runner() {
+    let results = |name: &str| {
+        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/src/execution/launcher/cases/samples");
+        let sample = std::fs::read_to_string(format!("{folder}/{name}")).unwrap();
+        let reports =
+            if name.ends_with("xml") { written(&sample, SECOND) } else { printed(&sample) };
+        let result = |case: &CaseReport| {
+            let name = case.name.replace(GROUP_SEPARATOR, " > ").replace("js::", "js > ");
+            format!("{:?} {}", case.status, name.trim_end_matches("()"))
+        };
+        std::collections::BTreeSet::from_iter(reports.cases.iter().map(result))
+    };
+    for (one, other) in [
+        ("go-verbose.txt", "go-json.txt"),
+        ("rust.txt", "rust-nocapture.txt"),
+        ("rust.txt", "rust-threads.txt"),
+    ] {
+        assert_eq!(results(one), results(other), "{one} and {other}");
+    }
+
+    // Vitest's TAP has no message for the hook of a group, so the built-in runner reads its XML.
+    let mut of_vitest = results("vitest.tap");
+    of_vitest.insert("Failed bank.test.js > closing".to_owned());
+    assert_eq!(of_vitest, results("vitest.xml"));
+}
+
+#[test]
+fn a_failed_case_does_not_explain_the_status_of_another_suite() {
+    let output = "=== SUITE BEGIN a\n--- FAIL: TestA (0s)\n=== SUITE END 1\n\
+        === SUITE BEGIN b/c\n--- PASS: TestA (0s)\nleaked a lock\n=== SUITE END 2";
+    assert_eq!(
+        summaries(&printed(output)),
+        [
+            "Failed a › TestA | (no message)",
+            "Passed b/c › TestA",
+            "Failed b/c | exited with status 2: --- PASS: TestA (0s) leaked a lock"
+        ]
+    );
+}
+
+#[test]
+fn equal_names_in_two_packages_of_go_stay_apart() {
+    let event =
+        |package, test| format!(r#"{{"Action":"pass","Package":"{package}","Test":"{test}"}}"#);
+    let output = [event("a", "TestA"), event("b", "TestA"), event("b", "TestB")].join("\n");
+    assert_eq!(
+        summaries(&printed(&output)),
+        ["Passed a › TestA", "Passed b › TestA", "Passed TestB"]
+    );
+}
+
+#[test]
+fn tap_has_escapes_and_numbers_within_its_plan() {
+    assert_eq!(summaries(&printed(r"ok 1 - a\\b \#1")), [r"Passed a\b #1"]);
+    assert!(printed("1..2\nok 1 a\nok 3 b").truncation.is_some());
+    assert!(printed("1..2\nok 2 a\nok 1 b").truncation.is_none());
+}
+
+#[test]
+fn cases_in_rust_have_their_own_times_only_if_they_ran_one_by_one() {
+    let lines = ["running 2 tests", "test a ... ok", "test b ... ok", "test result: ok."];
+    assert_eq!(spans(&printed(&lines.join("\n"))), [SECOND..2 * SECOND, SECOND..3 * SECOND]);
+
+    let mut reader = Reader::new(&command(), None);
+    for line in lines {
+        reader.begin_line();
+        reader.now_us += SECOND;
+        reader.read(line);
+    }
+    assert_eq!(spans(&reader.finish()), [SECOND..2 * SECOND, 2 * SECOND..3 * SECOND]);
+}
+
+#[test]
 fn tap_is_read_among_other_output() {
     let reports = printed("noise\nok 1 a b\r\nnot ok 2 c\n  2 !== 1\nok 3 d # SKIP -\n1..3");
     assert_eq!(summaries(&reports), ["Passed a b", "Failed c | 2 !== 1"]);

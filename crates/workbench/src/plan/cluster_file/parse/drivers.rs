@@ -3,21 +3,29 @@
 use glomers_protocol::NodeId;
 use toml::de::{DeTable, DeValue};
 
+use super::servers::path_problem;
 use super::{Reader, TASK_TIMEOUT};
 use crate::plan::cluster_file::accepted::Accepted;
 use crate::plan::cluster_file::case_placeholder::CasePlaceholder;
 use crate::plan::cluster_file::definition::{
-    CASE, CHECK, Clients, Command, Driver, Environment, Faults, RUN, Role, SETUP, Task, TestOptions,
+    CASE, CHECK, Clients, Command, Driver, Environment, Faults, MIGRATE, RUN, Role, SETUP, Task,
+    TestOptions,
 };
 use crate::plan::document::{Item, Key, Mistake, advice};
 
-const TEST_KEYS: [&str; 12] = [
+const TEST_KEYS: [&str; 18] = [
+    "runner",
     RUN,
     CASE,
     "results",
     CHECK,
+    "build",
+    "prepare",
+    MIGRATE,
     SETUP,
+    "files",
     "env",
+    "env-file",
     "directory",
     "timeout",
     "allow-failure",
@@ -56,7 +64,7 @@ impl Reader<'_> {
         table: &DeTable<'_>,
         role_count: usize,
     ) -> Result<Clients, Mistake> {
-        self.check_keys(table, "[client]", &[RUN, "env", "hosts", "faults"])?;
+        self.check_keys(table, "[client]", &[RUN, "env", "env-file", "hosts", "faults"])?;
         let task = self.task(key, table)?;
         let roles = match table.get("hosts") {
             Some(value) => Some(self.role_indices(value)?)
@@ -82,13 +90,22 @@ impl Reader<'_> {
             faults: table.get("faults").map_or(Ok(Faults::All), |value| self.faults(value))?,
             ..Role::default()
         };
-        for name in [SETUP, CHECK] {
+        for name in [MIGRATE, SETUP, CHECK] {
             if let Some(value) = table.get(name) {
                 role.tasks.insert(name, Task { run: self.command(value)?, ..task.clone() });
             }
         }
         if let Some(value) = table.get(CASE) {
             role.tasks.insert(CASE, Task { run: self.case_command(value)?, ..task.clone() });
+        }
+        if let Some(value) = table.get("build") {
+            role.build = Some(Task { run: self.command(value)?, ..task.clone() });
+        }
+        if let Some(value) = table.get("prepare") {
+            role.prepare = Some(Task { run: self.prepare(value)?, ..task.clone() });
+        }
+        if let Some(value) = table.get("files") {
+            self.merge(value, &mut role.files, |path| path_problem(path, &[]))?;
         }
         role.tasks.insert(RUN, task);
         Ok(role)

@@ -1,9 +1,11 @@
 //! Reads the tables `[host.NAME]`.
 
 use std::ops::Range;
+use std::slice;
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
+use glomers_world::internal::PublishedPort;
 use glomers_world::{MAX_TCP_NODES, machine_of_client};
 use toml::de::DeTable;
 
@@ -11,15 +13,17 @@ use super::servers::{SERVER_KEYS, is_plain_name};
 use super::{Reader, TASK_TIMEOUT, integer};
 use crate::plan::cluster_file::TEST;
 use crate::plan::cluster_file::definition::{
-    Command, Faults, RESTART_DELAY, Role, SETUP, STATE, STATE_TIMEOUT, Server, Task,
+    Command, Faults, MIGRATE, RESTART_DELAY, Role, SETUP, STATE, STATE_TIMEOUT, Server, Task,
 };
 use crate::plan::cluster_file::template::find_role;
 use crate::plan::document::{Item, Key, Mistake, entries};
 use crate::plan::name_problem;
 
 /// The keys of a role, besides those of its own server.
-const ROLE_KEYS: [&str; 9] =
-    ["count", "needs", "restart", "setup", "state", "operator", "faults", "volatile", "server"];
+const ROLE_KEYS: [&str; 12] = [
+    "builtin", "init", "count", "needs", "ports", "restart", "setup", "state", "operator",
+    "faults", "volatile", "server",
+];
 /// These have another meaning in logs, to the resolver, or in fault scripts.
 const RESERVED_NAMES: [&str; 6] = [TEST, SETUP, "localhost", "all", "others", "nobody"];
 /// The test needs an address too.
@@ -92,9 +96,11 @@ impl Reader<'_> {
         self.check_keys(table, "a host", &[&SERVER_KEYS[..], &ROLE_KEYS].concat())?;
         let mut role =
             Role { hosts, servers: vec![self.server(key, table, &[])?], ..Role::default() };
+        role.is_store = table.contains_key("builtin") || table.contains_key("state");
         for (key, value) in entries(table) {
             match key.get_ref().as_ref() {
                 "needs" => role.needs = self.role_indices(value)?,
+                "init" => role.init = self.names(value)?.into_iter().map(|it| it.0).collect(),
                 "faults" => role.faults = self.faults(value)?,
                 "volatile" => role.is_volatile = self.flag(table, "volatile")? == Some(true),
                 "restart" => role.restart = self.restart(value)?,
@@ -118,6 +124,51 @@ impl Reader<'_> {
             }
         }
         Ok(role)
+    }
+
+    /// The keys `ports` of all roles. Each port leads to the first host of its role.
+    pub(super) fn ports(&self, tables: &DeTable<'_>) -> Result<Vec<PublishedPort>, Mistake> {
+        let mut ports: Vec<PublishedPort> = Vec::new();
+        for ((_, table), (_, hosts)) in entries(tables).into_iter().zip(&self.roles) {
+            let Some(value) = self.table(table)?.get("ports") else { continue };
+            for item in value.get_ref().as_array().map_or(slice::from_ref(value), |all| all) {
+                let expected = || self.expected(item, "a port such as 5432 or \"5433:5432\"");
+                let (port, target) = port_pair(item).ok_or_else(expected)?;
+                if let Some(PublishedPort { node, .. }) = ports.iter().find(|it| it.port == port) {
+                    let problem = format!("localhost:{port} already leads to {node}");
+                    return Err(self.error(item.span(), problem));
+                }
+                ports.push(PublishedPort { port, node: self.nodes[hosts.start].clone(), target });
+            }
+        }
+        Ok(ports)
+    }
+
+    /// A migration leaves one set of files for each store, with which every run then starts.
+    pub(super) fn check_migration(
+        &self,
+        tables: &DeTable<'_>,
+        roles: &[Role],
+    ) -> Result<(), Mistake> {
+        let Some(migration) = roles.last().and_then(|test| test.tasks.get(MIGRATE)) else {
+            return Ok(());
+        };
+        if !roles.iter().any(|role| role.is_store) {
+            let problem = "`migrate` needs a host with the key `builtin` or `state`";
+            return Err(self.error(migration.run.span.clone(), problem));
+        }
+        for ((_, table), _) in entries(tables).into_iter().zip(roles).filter(|it| it.1.is_store) {
+            let table = self.table(table)?;
+            let keys = ["count", SETUP, "bootstrap"];
+            if let Some((key, _)) = keys.iter().find_map(|key| table.get_key_value(*key)) {
+                let problem = format!(
+                    "a store can't have `{key}` if the test has `migrate`. Use `setup` in [test] \
+                     instead, which runs in each boot."
+                );
+                return Err(self.error(key.span(), problem));
+            }
+        }
+        Ok(())
     }
 
     /// A command with the environment and the user of a server.
@@ -170,6 +221,15 @@ impl Reader<'_> {
             None => Faults::Only(self.names(value)?),
         })
     }
+}
+
+/// The port of `localhost`, and that of the host.
+pub fn port_pair(item: &Item<'_>) -> Option<(u16, u16)> {
+    let number = integer(item).map(|port| port.to_string());
+    let text = number.as_deref().or(item.get_ref().as_str())?;
+    let (port, target) = text.split_once(':').unwrap_or((text, text));
+    let parse = |port: &str| port.trim().parse().ok().filter(|port| *port > 0);
+    parse(port).zip(parse(target))
 }
 
 /// A path of `needs` from the last role back to itself. Roles that were not read yet are skipped.

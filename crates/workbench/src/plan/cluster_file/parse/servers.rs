@@ -8,8 +8,18 @@ use super::{Reader, integer};
 use crate::plan::cluster_file::definition::{Command, Ready, Server, Settings};
 use crate::plan::document::{Item, Key, Mistake, entries};
 
-pub(super) const SERVER_KEYS: [&str; 9] =
-    ["run", "bootstrap", "files", "env", "directory", "ready", "first", "prepare", "unprivileged"];
+pub(super) const SERVER_KEYS: [&str; 10] = [
+    "run",
+    "bootstrap",
+    "files",
+    "env",
+    "directory",
+    "ready",
+    "first",
+    "prepare",
+    "unprivileged",
+    "env-file",
+];
 /// The keys that `first` may override.
 const FIRST_KEYS: &[&str] = SERVER_KEYS.split_at(6).0;
 /// The name under which Glomers itself writes to a node's log.
@@ -130,7 +140,7 @@ impl Reader<'_> {
         }
     }
 
-    fn prepare(&self, value: &Item<'_>) -> Result<Command, Mistake> {
+    pub(super) fn prepare(&self, value: &Item<'_>) -> Result<Command, Mistake> {
         let command = self.command(value)?;
         if !command.line.is_constant() {
             let problem = "`prepare` runs once for all nodes, so its only placeholder is {here}";
@@ -145,7 +155,7 @@ pub(super) fn is_plain_name(name: &str) -> bool {
 }
 
 /// Why a server can't have a file at this path. The servers of a node share its directory.
-fn path_problem(path: &str, earlier: &[Server]) -> Option<String> {
+pub(super) fn path_problem(path: &str, earlier: &[Server]) -> Option<String> {
     let is_inside = Path::new(path).components().all(|part| matches!(part, Component::Normal(_)));
     if path.is_empty() || path.ends_with('/') || !is_inside {
         return Some(format!(

@@ -1,0 +1,16 @@
+//! What Glomers knows about existing projects: their databases, their test runners, and the files
+//! that describe them. Nothing here takes part in a run or a verdict.
+//!
+//! - `servers` and `runners`: the built-in ones, each in a file of data;
+//! - `script`: their shell scripts as commands; `paths`: finds their programs and files;
+//! - `expansion`: the keys that they add to a cluster file;
+//! - `build`: runs a test's command `build`;
+//! - `init`: drafts a cluster file from a project's own files.
+
+pub(crate) mod build;
+pub(crate) mod expansion;
+pub(crate) mod init;
+mod paths;
+mod runners;
+mod script;
+mod servers;

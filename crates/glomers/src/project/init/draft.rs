@@ -1,0 +1,121 @@
+//! A cluster file that is still being tried.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::path::{Path, PathBuf};
+
+use glomers_workbench::internal::Variables;
+
+use super::hosts::Host;
+use super::migrations::Migration;
+use super::suite::Suite;
+use crate::project::paths;
+
+/// Its `Display` is the text of the file. Paths start there.
+#[derive(Debug, Clone)]
+pub(crate) struct Draft {
+    /// The files that its hosts are from, in words.
+    pub(crate) source: String,
+    pub(super) hosts: Vec<Host>,
+
+    pub(crate) runner: String,
+    pub(super) directory: String,
+    pub(super) arguments: Vec<String>,
+    pub(super) variables: Variables,
+    pub(super) env_files: Vec<String>,
+    /// The values for `tests`, the most promising first.
+    pub(crate) candidates: Vec<String>,
+    pub(crate) tests: Vec<String>,
+    /// Whether the tests pass on their own leftovers.
+    pub(crate) repeats: bool,
+
+    /// The current migration, with the index of the host that has missed a table.
+    pub(super) migration: Option<(Migration, usize)>,
+    untried_migrations: VecDeque<Migration>,
+    /// The values that repairs have given to variables.
+    tried_names: BTreeSet<(String, String)>,
+    /// What it leaves out, each with the reason.
+    pub(crate) omissions: Vec<String>,
+}
+
+/// The parts of a draft that don't come from its suite.
+pub(super) struct Surroundings {
+    pub(super) source: String,
+    pub(super) hosts: Vec<Host>,
+    pub(super) variables: Variables,
+    pub(super) env_files: Vec<PathBuf>,
+    pub(super) migrations: Vec<Migration>,
+    pub(super) omissions: Vec<String>,
+}
+
+impl Draft {
+    pub(super) fn new(root: &Path, suite: Suite, surroundings: Surroundings) -> Self {
+        let Surroundings { source, hosts, variables, env_files, migrations, omissions } =
+            surroundings;
+        Self {
+            source,
+            hosts,
+            runner: suite.runner.name.clone(),
+            directory: paths::relative(root, &suite.directory),
+            arguments: suite.arguments,
+            variables,
+            env_files: env_files.iter().map(|path| paths::relative(root, path)).collect(),
+            tests: suite.candidates[..1].to_vec(),
+            candidates: suite.candidates,
+            repeats: true,
+            migration: None,
+            untried_migrations: migrations.into(),
+            tried_names: BTreeSet::new(),
+            omissions,
+        }
+    }
+
+    /// Each host with its server, in words.
+    pub(crate) fn servers(&self) -> Vec<String> {
+        self.hosts.iter().map(|host| format!("{} ({})", host.name, host.builtin)).collect()
+    }
+
+    /// Adds the user, the database or the schema that the report of a failed run misses. Returns
+    /// the change in words, or `None` if nothing is left to try.
+    pub(crate) fn repair(&mut self, report: &str) -> Option<String> {
+        for index in 0..self.hosts.len() {
+            let host = &mut self.hosts[index];
+            let opening = format!("{} returned an error", host.name);
+            for error in report.lines().filter(|line| line.contains(&opening)) {
+                for (pattern, variable) in &host.server.missing_names {
+                    if let Some(name) = capture(pattern, error)
+                        && self.tried_names.insert((variable.clone(), name.to_owned()))
+                    {
+                        host.variables.insert(variable.clone(), name.to_owned());
+                        return Some(format!("{variable} = {name}"));
+                    }
+                }
+                if host.server.missing_table.iter().any(|it| capture(it, error).is_some()) {
+                    return self.next_migration(index);
+                }
+            }
+        }
+        None
+    }
+
+    /// Like [`repair`](Self::repair), if the current migration could not be run.
+    pub(crate) fn replace_migration(&mut self) -> Option<String> {
+        let (_, host) = self.migration.as_ref()?;
+        self.next_migration(*host)
+    }
+
+    fn next_migration(&mut self, host: usize) -> Option<String> {
+        let migration = self.untried_migrations.pop_front()?;
+        let change = match &migration {
+            Migration::Command(line) => format!("the migration `{line}`"),
+            Migration::Scripts(pattern) => format!("the schema in {pattern}"),
+        };
+        self.migration = Some((migration, host));
+        Some(change)
+    }
+}
+
+/// What the `*` of a pattern stands for, if a text has the pattern.
+fn capture<'a>(pattern: &str, text: &'a str) -> Option<&'a str> {
+    let (before, after) = pattern.split_once('*')?;
+    Some(text.split_once(before)?.1.split_once(after)?.0)
+}

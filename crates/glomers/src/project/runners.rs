@@ -1,0 +1,129 @@
+//! The built-in test runners. To add one, add a file to `runners` and a line to [`DEFINITIONS`].
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+use serde::Deserialize;
+
+use super::script::Scripts;
+
+/// If several fit a project equally well, the first one is chosen.
+const DEFINITIONS: [&str; 11] = [
+    include_str!("runners/pytest.toml"),
+    include_str!("runners/django.toml"),
+    include_str!("runners/go.toml"),
+    include_str!("runners/vitest.toml"),
+    include_str!("runners/jest.toml"),
+    include_str!("runners/mocha.toml"),
+    include_str!("runners/node.toml"),
+    include_str!("runners/rust.toml"),
+    include_str!("runners/maven.toml"),
+    include_str!("runners/rspec.toml"),
+    include_str!("runners/minitest.toml"),
+];
+
+macro_rules! files {
+    ($($name:literal),* $(,)?) => { &[$(($name, include_str!(concat!("runners/", $name)))),*] };
+}
+
+/// The plugins and scripts that the definitions name.
+const FILES: &[(&str, &str)] = files![
+    "GlomersLauncher.java",
+    "glomers_django.py",
+    "glomers_jest.cjs",
+    "glomers_marks.py",
+    "glomers_minitest.rb",
+    "glomers_pytest.py",
+    "glomers_rspec.rb",
+    "glomers_tap.rb",
+    "record.sh",
+    "suites.sh",
+];
+
+pub(super) static ALL: LazyLock<Vec<Runner>> = LazyLock::new(|| {
+    DEFINITIONS.iter().map(|text| toml::from_str(text).expect("a test reads it")).collect()
+});
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+pub(super) struct Runner {
+    /// The value of the key `runner`.
+    pub(super) name: String,
+    /// It must be installed: in the `PATH`, or in one of these folders of the project.
+    pub(super) program: String,
+    pub(super) folders: Vec<String>,
+    /// The variables that the test gets from the user's shell.
+    pub(super) inherits: Vec<String>,
+    /// What the test finds in `$GLOMERS_DATA_DIR`.
+    files: Vec<String>,
+    /// The plain keys of `[test]`.
+    pub(super) keys: toml::Table,
+    /// Its commands. `@TESTS@` is the key `tests`, or else `default_tests`.
+    pub(super) scripts: Scripts,
+    pub(super) default_tests: Vec<String>,
+    /// The placeholders that are the first parameters of the script `case`.
+    pub(super) selectors: Vec<String>,
+    /// The script `migrate` applies only if the test's directory has this file.
+    pub(super) migrates_if: Option<String>,
+    pub(super) detection: Detection,
+}
+
+/// How `glomers init` recognizes a runner and its tests. Paths may have wildcards.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+pub(super) struct Detection {
+    /// A project uses it if it has one of the `signs`, or if a manifest has the `dependency`.
+    pub(super) signs: Vec<String>,
+    pub(super) manifests: Vec<String>,
+    pub(super) dependency: Option<String>,
+    /// Its name in a command line, and the options to keep from there. `=` marks one with a value.
+    pub(super) command: String,
+    pub(super) options: Vec<String>,
+    /// Wrappers that a manifest may call instead, each with the option that does the same.
+    pub(super) loaders: BTreeMap<String, String>,
+    /// The ends of the paths of its files, and a text that each of them contains.
+    pub(super) tests: Vec<String>,
+    pub(super) case: String,
+    pub(super) unit: Unit,
+    pub(super) file_option: Option<FileOption>,
+}
+
+/// How the key `tests` names a file.
+#[derive(Debug, Default, Clone, Copy, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Unit {
+    #[default]
+    File,
+    /// `shop.tests.test_orders`
+    Module,
+    /// `./orders`
+    Package,
+    /// `--test=orders`
+    Target,
+    /// `com.example.OrdersTest`
+    Class,
+}
+
+/// An option whose value is the word that follows a text in a file of tests.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct FileOption {
+    pub(super) after: String,
+    pub(super) option: String,
+}
+
+pub(super) fn named(name: &str) -> Option<&'static Runner> {
+    ALL.iter().find(|runner| runner.name.eq_ignore_ascii_case(name))
+}
+
+pub(super) fn names() -> Vec<&'static str> {
+    ALL.iter().map(|runner| runner.name.as_str()).collect()
+}
+
+impl Runner {
+    /// The name and the text of each of its files.
+    pub(super) fn files(&self) -> impl Iterator<Item = (&str, &'static str)> {
+        let file = |name: &String| FILES.iter().find(|(known, _)| known == name);
+        self.files.iter().map(move |name| *file(name).expect("a test reads it"))
+    }
+}

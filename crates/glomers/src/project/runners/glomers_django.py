@@ -1,0 +1,99 @@
+"""Extends a Django project's test runner: it prints TAP, and marks the calls of the test client."""
+
+from __future__ import annotations
+
+import os
+import re
+import traceback
+import unittest
+from typing import Any
+
+from django.conf import settings
+from django.test.utils import get_runner
+from glomers_marks import patch_clients
+
+
+def emit(*lines: str) -> None:
+    """A case may replace `sys.stdout`, or leave a line unfinished."""
+    os.write(1, "\n".join(["", *lines, ""]).encode(errors="replace"))
+
+
+def title(test: unittest.TestCase) -> str:
+    return re.sub(r"[\\#]", r"\\\g<0>", test.id())
+
+
+class TapResult(unittest.TextTestResult):
+    count = 0
+    # The errors of the current case. Those of a class or a module arrive outside of any.
+    messages: list[str] | None = None
+
+    def startTest(self, test: unittest.TestCase) -> None:
+        super().startTest(test)
+        patch_clients()
+        self.messages = []
+        self.skip_count = len(self.skipped) + len(self.expectedFailures)
+        emit(f"# Subtest: {title(test)}")
+
+    def stopTest(self, test: unittest.TestCase) -> None:
+        super().stopTest(test)
+        if self.messages is not None:
+            is_skipped = self.skip_count < len(self.skipped) + len(self.expectedFailures)
+            self.report(test, self.messages, " # SKIP" if is_skipped else "")
+        self.messages = None
+
+    def stopTestRun(self) -> None:
+        super().stopTestRun()
+        emit(f"1..{self.count}")
+
+    def addError(self, test: unittest.TestCase, err: Any) -> None:
+        super().addError(test, err)
+        self.add_message(test, err)
+
+    def addFailure(self, test: unittest.TestCase, err: Any) -> None:
+        super().addFailure(test, err)
+        self.add_message(test, err)
+
+    def addSubTest(self, test: unittest.TestCase, subtest: unittest.TestCase, err: Any) -> None:
+        super().addSubTest(test, subtest, err)
+        if err is not None:
+            self.add_message(test, err)
+
+    def add_message(self, test: unittest.TestCase, error: Any) -> None:
+        lines = "".join(traceback.format_exception_only(error[0], error[1])).splitlines()
+        if self.messages is None:
+            self.report(test, lines, "")
+        else:
+            self.messages += lines
+
+    def report(self, test: unittest.TestCase, messages: list[str], directive: str) -> None:
+        self.count += 1
+        if messages:
+            block = ["  ---", "  message: |-", *(f"    {line}" for line in messages), "  ..."]
+            emit(f"not ok {self.count} - {title(test)}", *block)
+        else:
+            emit(f"ok {self.count} - {title(test)}{directive}")
+
+
+Base: Any = get_runner(settings)
+
+
+class Runner(Base):
+    def __init__(self, *arguments: Any, glomers_migrate: bool = False, **options: Any) -> None:
+        super().__init__(*arguments, **options)
+        self.only_migrates = glomers_migrate
+        self.parallel = 1
+
+    @classmethod
+    def add_arguments(cls, parser: Any) -> None:
+        super().add_arguments(parser)
+        parser.add_argument("--glomers-migrate", action="store_true", help="only create the test databases")
+
+    def get_resultclass(self) -> type[TapResult]:
+        return TapResult
+
+    def run_tests(self, *arguments: Any, **options: Any) -> Any:
+        if not self.only_migrates:
+            return super().run_tests(*arguments, **options)
+        self.setup_test_environment()
+        self.setup_databases()
+        return 0

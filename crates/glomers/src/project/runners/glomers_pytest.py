@@ -1,0 +1,61 @@
+"""Makes pytest run each case once and in its own process, and marks the calls of test clients."""
+
+from __future__ import annotations
+
+from typing import Any, Iterator
+
+import pytest
+from glomers_marks import patch_clients
+
+# The options of common plugins, by their attributes: coverage, workers, reruns, Django's database.
+OPTIONS = {"no_cov": True, "numprocesses": 0, "dist": "no", "reruns": 0, "reuse_db": True, "create_db": False}
+
+
+def pytest_addoption(parser: Any) -> None:
+    parser.addoption("--glomers-migrate", action="store_true", help="only create Django's test databases")
+
+
+def override(options: Any) -> None:
+    for name, value in OPTIONS.items():
+        if hasattr(options, name):
+            setattr(options, name, value)
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_load_initial_conftests(early_config: Any) -> Iterator[None]:
+    override(early_config.known_args_namespace)
+    yield
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_cmdline_main(config: Any) -> Iterator[None]:
+    override(config.option)
+    yield
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(config: Any, items: list[Any]) -> None:
+    """For a migration, one case that needs the database is set up, and none is called."""
+    if not config.option.glomers_migrate:
+        return
+    config.option.setuponly = True
+    with_database = [item for item in items if needs_database(item)]
+    if not with_database:
+        pytest.exit("no test uses Django's database", returncode=0)
+    items[:] = with_database[:1]
+
+
+def needs_database(item: Any) -> bool:
+    has_fixture = {"db", "transactional_db", "live_server"} & set(getattr(item, "fixturenames", ()))
+    is_test_case = getattr(getattr(item, "cls", None), "databases", None)
+    return bool(has_fixture or is_test_case or item.get_closest_marker("django_db"))
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup() -> None:
+    patch_clients()
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_call() -> None:
+    patch_clients()

@@ -1,0 +1,44 @@
+# frozen_string_literal: true
+
+require_relative "glomers_tap"
+
+# A formatter for RSpec that prints TAP.
+class GlomersFormatter
+  RSpec::Core::Formatters.register(
+    self, :example_started, :example_passed, :example_pending, :example_failed, :message, :dump_summary
+  )
+
+  def initialize(_output)
+    @messages = []
+  end
+
+  # An example without a description gets one while it runs, by which it can't be selected.
+  def example_started(notification)
+    example = notification.example
+    @name = "#{example.metadata[:rerun_file_path].delete_prefix('./')} › #{example.full_description.strip}"
+    GlomersTap.start(@name)
+  end
+
+  def example_passed(_notification)
+    GlomersTap.pass(@name)
+  end
+
+  def example_pending(_notification)
+    GlomersTap.skip(@name)
+  end
+
+  def example_failed(notification)
+    error = notification.exception
+    errors = error.respond_to?(:all_exceptions) ? error.all_exceptions : [error]
+    GlomersTap.fail(@name, errors.map { |each| "#{each.class}: #{each.message.strip}" }.join("\n"))
+  end
+
+  def message(notification)
+    @messages << notification.message unless notification.message.start_with?("Run options")
+  end
+
+  def dump_summary(summary)
+    GlomersTap.fail("outside of examples", @messages.join("\n")) if summary.errors_outside_of_examples_count.positive?
+    GlomersTap.finish
+  end
+end

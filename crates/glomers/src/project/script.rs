@@ -1,0 +1,85 @@
+//! Turns the shell scripts of a built-in into commands. The user's words stay words in them.
+
+use std::collections::BTreeMap;
+
+use glomers_workbench::internal::split_reference;
+use serde::Deserialize;
+
+/// Scripts by the keys that they become. `@ARGS@` in a script is the key `args`.
+#[derive(Debug, Default, Deserialize)]
+pub(super) struct Scripts {
+    /// It precedes each of the others.
+    #[serde(default)]
+    prelude: String,
+    #[serde(flatten)]
+    by_key: BTreeMap<String, String>,
+}
+
+impl Scripts {
+    pub(super) fn mention(&self, slot: &str) -> bool {
+        self.by_key.values().chain([&self.prelude]).any(|script| script.contains(slot))
+    }
+
+    /// The key and the command of each script. `slots` has the shell code for words like `@ARGS@`.
+    pub(super) fn commands(
+        &self,
+        name: &str,
+        slots: &[(&str, String)],
+    ) -> impl Iterator<Item = (String, String)> {
+        self.by_key.iter().map(move |(key, script)| {
+            let script = fill(&format!("{}\n{script}", self.prelude), slots);
+            (key.clone(), format!("sh -ec {} {name}", single_quoted(&script)))
+        })
+    }
+}
+
+/// Replaces the slots of a script, but none that a replacement contains.
+fn fill(script: &str, slots: &[(&str, String)]) -> String {
+    let (mut filled, mut rest) = (String::new(), script);
+    let next = |rest: &str| slots.iter().filter_map(|it| Some((rest.find(it.0)?, it))).min();
+    while let Some((start, (slot, code))) = next(rest) {
+        filled.extend([&rest[..start], code]);
+        rest = &rest[start + slot.len()..];
+    }
+    filled + rest
+}
+
+/// Shell code for these words. Only `${NAME}` is expanded, and is never split.
+pub(super) fn words(words: &[String]) -> String {
+    Vec::from_iter(words.iter().map(|it| word(it))).join(" ")
+}
+
+fn word(mut rest: &str) -> String {
+    let mut code = String::new();
+    while let Some((before, name, after)) = split_reference(rest) {
+        code += &format!("{}\"${name}\"", single_quoted(before));
+        rest = after;
+    }
+    code + &single_quoted(rest)
+}
+
+fn single_quoted(text: &str) -> String {
+    format!("'{}'", text.replace('\'', r"'\''"))
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use std::process::Command;
+
+    use glomers_workbench::internal::split_words;
+
+    use super::*;
+
+    #[test]
+    fn an_argument_reaches_its_program_unchanged() {
+        let scripts: Scripts = toml::from_str("run = \"printf '%s|' @ARGS@\"").unwrap();
+        let arguments = ["a b", "it's", "$(false) `x` $HOME", "", "@ARGS@", "\\\n*", "-p=${WORD}."];
+        let slots = [("@ARGS@", words(&arguments.map(str::to_owned)))];
+        let (_, line) = scripts.commands("name", &slots).next().unwrap();
+
+        let line = split_words(&line).unwrap();
+        let output = Command::new(&line[0]).args(&line[1..]).env("WORD", "x  *").output().unwrap();
+        let expected = arguments.join("|").replace("${WORD}", "x  *") + "|";
+        assert_eq!(String::from_utf8_lossy(&output.stdout), expected);
+    }
+}

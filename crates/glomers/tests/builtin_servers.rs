@@ -1,0 +1,220 @@
+//! The built-in servers with the real programs, and the keys that came with them: `ports`,
+//! `env-file`, `build` and `migrate`.
+
+use std::fs;
+
+use crate::support::requirements::is_installed;
+use crate::support::{Ended, Sandbox, has_virtual_time};
+
+const POSTGRES: &str = "[host.db]\nbuiltin = 'postgres'\nenv.POSTGRES_USER = 'app'\n";
+const REDIS: &str = "[host.db]\nbuiltin = 'redis'\n";
+const MARIADB: &str = "[host.db]\nbuiltin = 'mariadb'\n\
+    env = { MYSQL_DATABASE = 'app', MYSQL_USER = 'app', MYSQL_PASSWORD = \"it's\" }\n";
+const PSQL: &str = "psql -XAt -v ON_ERROR_STOP=1 -h db -U app";
+const MARIADB_CLIENT: &str = "mariadb -h db -u app \"-pit's\" app";
+
+/// `None` if one of these servers is missing.
+fn with_servers(servers: &[&str]) -> Option<Sandbox> {
+    let is_ready = has_virtual_time() && servers.iter().all(|it| is_installed(it, "--version"));
+    is_ready.then(Sandbox::new)
+}
+
+/// Runs the test of a cluster file without faults.
+fn run(sandbox: &Sandbox, tables: &str) -> Ended {
+    sandbox.write("cluster.toml", format!("version = 4\n{tables}"));
+    sandbox.glomers("test --nemesis none --time-limit 0.1 --recovery-time 0")
+}
+
+#[track_caller]
+fn assert_prints(sandbox: &Sandbox, tables: &str, expected: &str) {
+    run(sandbox, tables).expect_code(0);
+    let log = sandbox.read("node-logs/test.log");
+    assert!(log.contains(expected), "{log}");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL, Redis and MariaDB"]
+fn each_server_takes_the_settings_of_its_official_image() {
+    let Some(sandbox) = with_servers(&["initdb", "redis-server", "mariadbd"]) else { return };
+    sandbox.write("init/1.sql", "create table a (n int);\n-- +goose Down\ndrop table a;");
+    sandbox.write("init/2.sql", "insert into a values (4711);");
+    sandbox.write(".env", "PASSWORD='plum tree $1'");
+
+    let query = "-p 5433 -h localhost -c 'select n from a' -c 'show max_connections'";
+    let keys = "init = 'init'\nports = ['5433:5432']\nargs = '-c max_connections=17'";
+    let test = format!("[test]\nrun = \"{PSQL} {query}\"");
+    assert_prints(&sandbox, &format!("{POSTGRES}{keys}\n{test}"), "4711\n");
+    assert!(sandbox.read("node-logs/test.log").contains("] 17"));
+
+    let test = format!("[test]\nrun = '''{MARIADB_CLIENT} -e \"select n from a\"'''");
+    assert_prints(&sandbox, &format!("{MARIADB}init = 'init/*.sql'\n{test}"), "4711");
+
+    let keys = "env-file = '.env'\nargs = ['--requirepass', '${PASSWORD}']";
+    let test =
+        "[test]\nrun = 'redis-cli -e ping'\nenv-file = '.env'\nenv.REDISCLI_AUTH = '${PASSWORD}'";
+    assert_prints(&sandbox, &format!("{REDIS}{keys}\n{test}"), "PONG");
+    assert!(!sandbox.read("run.json").contains("plum tree"));
+}
+
+#[test]
+#[ignore = "needs PostgreSQL, Redis and MariaDB"]
+fn each_state_tells_a_harmless_retry_from_a_doubled_write() {
+    const SQL: [&str; 3] = [
+        "'create table seen as select 1 as n, current_timestamp(6) as t; \
+         create table paid (n int)'",
+        "'update seen set n = 2, t = current_timestamp(6)'",
+        "'insert into paid values (1)'",
+    ];
+    const COMMANDS: [&str; 3] = ["hset seen n 1", "hset seen n 2", "rpush paid 1"];
+    for (server, host, client, commands) in [
+        ("initdb", POSTGRES, format!("{PSQL} -c"), SQL),
+        (
+            "redis-server",
+            &format!("{REDIS}args = '--requirepass a --port 7'\n"),
+            "redis-cli -e -h db -p 7 -a a".into(),
+            COMMANDS,
+        ),
+        ("mariadbd", MARIADB, format!("{MARIADB_CLIENT} -e"), SQL),
+    ] {
+        let Some(sandbox) = with_servers(&[server]) else { continue };
+        let [migrate, set, add] = commands.map(|command| format!("{client} {command}"));
+        sandbox.write("test.sh", format!("{set} || {set}\n{add} || {add}\n"));
+        let test = format!("[test]\nmigrate = {migrate:?}\nrun = 'sh {{here}}/test.sh'");
+        sandbox.write("cluster.toml", format!("version = 4\n{host}{test}"));
+
+        let ended = sandbox.glomers("sweep --strategy points --seeds 0..2 --concurrency 1");
+        ended
+            .expect_code(2)
+            .expect_said(&["paid takes effect twice", "1 valid, 0 invalid, 1 unknown"]);
+    }
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn the_state_of_postgresql_prints_any_database_and_any_json() {
+    const SCHEMA: &str = r#"
+        create table docs as select '{"a": "\u0000"}'::json as body;
+        create database "a=b 'c'";
+        \c postgres:///a%3Db%20%27c%27
+        create table items as select 1 as n;"#;
+    let Some(sandbox) = with_servers(&["initdb"]) else { return };
+    sandbox.write("schema.sql", SCHEMA);
+    let rest = format!("init = 'schema.sql'\n[test]\nrun = '{PSQL} -c select'");
+    run(&sandbox, &format!("{POSTGRES}{rest}")).expect_code(0);
+
+    // No log has the output of `state`, so the stored command runs again as an operator's.
+    let stored: serde_json::Value = serde_json::from_str(&sandbox.read("run.json")).unwrap();
+    let expansion = stored["plan"]["cluster"]["expansion"].as_str().expect("the plan has it");
+    let state = &expansion.parse::<toml::Table>().unwrap()["host"]["db"]["state"];
+    sandbox
+        .write("cluster.toml", format!("version = 4\n{POSTGRES}operator.dump = {state}\n{rest}"));
+    sandbox.write("faults.txt", "at 0s run dump on db");
+    sandbox
+        .glomers("test --nemesis-script faults.txt --time-limit 1 --recovery-time 0")
+        .expect_code(0);
+
+    let log = sandbox.read("node-logs/db.log");
+    for record in [r#"app|docs|{"body": {"a": "\u001a"}}"#, r#"a=b 'c'|items|{"n": 1}"#] {
+        assert!(log.contains(record), "{log}");
+    }
+}
+
+#[test]
+#[ignore = "needs Redis"]
+fn the_build_and_the_migration_run_once_per_command_and_a_run_replays() {
+    let Some(sandbox) = with_servers(&["redis-server"]) else { return };
+    let test = "[test]\nbuild = \"sh -c 'echo >> builds'\"\nmigrate = 'redis-cli incr version'\n\
+        run = \"sh -c 'echo version $(redis-cli get version)'\"";
+    assert_prints(&sandbox, &format!("{REDIS}{test}"), "version 1");
+    assert_eq!(fs::read_to_string(sandbox.path().join("builds")).unwrap(), "\n");
+
+    let hash = |sandbox: &Sandbox| {
+        serde_json::from_str::<serde_json::Value>(&sandbox.read("run.json")).unwrap()["trace_hash"]
+            .clone()
+    };
+    let first = hash(&sandbox);
+    sandbox.glomers("replay store/latest").expect_code(0);
+    assert!(!first.is_null() && hash(&sandbox) == first);
+}
+
+#[test]
+#[ignore = "needs Redis"]
+fn a_published_port_leads_every_host_to_its_server() {
+    let Some(sandbox) = with_servers(&["redis-server"]) else { return };
+    let rest = "[host.app]\nrun = 'sleep 1000'\nneeds = ['db']\n\
+        setup = 'redis-cli -e -p 6380 set a 4711'\n\
+        [test]\nrun = 'redis-cli -e -p 6380 get a'";
+    assert_prints(&sandbox, &format!("{REDIS}ports = ['6380:6379']\n{rest}"), "4711");
+
+    let ended = run(&sandbox, &format!("{REDIS}{rest}"));
+    assert!(
+        ended.stdout.contains("localhost:6380 refused a connection from app"),
+        "{}",
+        ended.stdout
+    );
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_failure_without_faults_has_the_error_of_the_database() {
+    let Some(sandbox) = with_servers(&["initdb"]) else { return };
+    let quiet = format!("\"sh -c '{PSQL} -c \\\"table users\\\" 2> /dev/null'\"");
+    let error = r#"db returned an error to test: relation "users" does not exist"#;
+
+    run(&sandbox, &format!("{POSTGRES}[test]\nrun = {quiet}")).expect_code(2).expect_said(&[error]);
+    let ended = run(&sandbox, &format!("{POSTGRES}[test]\nrun = 'true'\nmigrate = {quiet}"));
+    ended.expect_code(254).expect_noted(&["the command `migrate` failed", error]);
+}
+
+#[test]
+fn a_failure_without_faults_has_its_likely_causes() {
+    let Some(sandbox) = has_virtual_time().then(Sandbox::new) else { return };
+    for (script, expected) in [
+        (
+            "getent hosts postgres",
+            "test looked up the name `postgres`, but the hosts are db and test",
+        ),
+        ("echo Is the docker daemon running?; false", "A test can't start containers"),
+    ] {
+        let tables = format!("[host.db]\nrun = 'sleep 1000'\n[test]\nrun = \"sh -c '{script}'\"");
+        run(&sandbox, &tables).expect_code(2).expect_said(&[expected]);
+    }
+
+    let ended = sandbox.run(sandbox.command("test").env("SHOP_URL", "postgres://app:plum@db/a"));
+    ended.expect_noted(&["SHOP_URL", "hosts don't inherit variables"]);
+    assert!(!ended.stderr.contains("plum"), "{}", ended.stderr);
+}
+
+#[test]
+fn a_mistake_in_a_built_in_has_its_line() {
+    let Some(sandbox) = has_virtual_time().then(Sandbox::new) else { return };
+    sandbox.write("bad.env", "A=1\nplum tree");
+    let host = "[host.db]\nrun = 'true'\n";
+    for (tables, expected) in [
+        (
+            "[host.db]\nbuiltin = 'postgress'",
+            "line 3, column 11: `postgress` is not a built-in server. Did you mean `postgres`?",
+        ),
+        (&format!("{host}args = '-v'"), "line 4, column 1: `args` needs the key `builtin`"),
+        (&format!("{host}[test]\nrunner = 'jets'"), "Did you mean `jest`?"),
+        (
+            &format!("{host}ports = [1, '1:2']\n[test]\nrun = 'true'"),
+            "localhost:1 already leads to db",
+        ),
+        (&format!("{host}[test]\nrun = 'true'\nmigrate = 'true'"), "`migrate` needs a host with"),
+        (
+            &format!("{host}[test]\nrun = 'true'\nenv-file = 'bad.env'"),
+            "bad.env, line 2: expected NAME=value",
+        ),
+        (
+            &format!("{host}[test]\nrun = 'true'\nbuild = 'ls absent'"),
+            "the build of the tests failed",
+        ),
+    ] {
+        run(&sandbox, tables).expect_code(254).expect_noted(&[expected]);
+    }
+
+    sandbox.write("cluster.toml", "version = 4\nhost.db.builtin = 'valkey'");
+    let ended = sandbox.run(sandbox.command("test").env("PATH", "/absent"));
+    ended.expect_code(254).expect_noted(&["\n  sudo apt-get install valkey-server\n", "pixi add"]);
+}

@@ -1,0 +1,124 @@
+//! `glomers init` in an existing project. `runners` tries it with each runner.
+
+use std::fs;
+
+use crate::support::requirements::is_installed;
+use crate::support::{Sandbox, has_virtual_time};
+
+const COMPOSE: &str = "services:\n  db:\n    image: postgres\n    ports: ['5433:5432']\n    \
+    environment:\n      POSTGRES_PASSWORD: ${PASSWORD}\n";
+const SUITE: &str = "import os, psycopg2\n\
+    def test_signup():\n    \
+    db = psycopg2.connect(os.environ['DATABASE_URL'])\n    \
+    db.cursor().execute('insert into users values (1)')\n    \
+    db.commit()\n";
+
+fn cluster_file(sandbox: &Sandbox) -> String {
+    fs::read_to_string(sandbox.path().join("cluster.toml")).expect("it is written")
+}
+
+/// Its tests need a user, a database and a schema that its Compose file does not create.
+fn project_in_python(suite: &str) -> Option<Sandbox> {
+    let is_ready =
+        is_installed("initdb", "--version") && is_installed("python3", "-cimport pytest, psycopg2");
+    let sandbox = (is_ready && has_virtual_time()).then(Sandbox::new)?;
+    sandbox.write("docker-compose.yml", COMPOSE);
+    sandbox.write(
+        ".env",
+        "PASSWORD=plum4711\nDATABASE_URL=postgres://shop:${PASSWORD}@localhost:5433/shop_test",
+    );
+    sandbox.write("migrations/1_users.up.sql", "create table users (id int primary key);");
+    sandbox.write("migrations/1_users.down.sql", "drop table users;");
+    sandbox.write("requirements.txt", "pytest");
+    sandbox.write("tests/test_users.py", suite);
+    Some(sandbox)
+}
+
+#[test]
+#[ignore = "needs PostgreSQL and pytest"]
+fn what_the_database_misses_is_added_and_only_useful_tests_are_selected() {
+    let Some(sandbox) = project_in_python(SUITE) else { return };
+    sandbox.write("tests/test_math.py", "def test_sum(): pass");
+    sandbox.write("tests/test_wrong.py", "def test_sum(): assert False");
+    sandbox.write("tests/test_mail.py", "import testcontainers\ndef test_send(): pass");
+
+    sandbox.glomers("init").expect_code(0).expect_said(&["1 case in tests/test_users.py"]);
+    insta::assert_snapshot!(cluster_file(&sandbox), @r#"
+    # From docker-compose.yml.
+    # For the keys, run `glomers doc cluster-file`.
+    version = 4
+
+    [host.db]
+    builtin = "postgres"
+    init = ["migrations/*up.sql"]
+    ports = ["5433:5432"]
+    env-file = ".env"
+    env.POSTGRES_DB = "shop_test"
+    env.POSTGRES_USER = "shop"
+
+    [test]
+    runner = "pytest"
+    tests = ["tests/test_users.py"]
+    repeat = false # A second execution fails on the first one's data.
+    env-file = ".env"
+
+    # Omitted the tests in 1 file: they start containers.
+    # Omitted the tests in tests/test_wrong.py: they fail without faults.
+    # Omitted the tests in tests/test_math.py: they reach no database.
+    "#);
+    sandbox.glomers("init").expect_code(254).expect_noted(&["cluster.toml already exists"]);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL and pytest"]
+fn a_suite_that_rolls_back_is_told_which_tests_to_choose() {
+    let Some(sandbox) = project_in_python(&SUITE.replace("commit", "rollback")) else { return };
+    sandbox.glomers("init").expect_code(0).expect_said(&["no case commits", "TransactionTestCase"]);
+    let ended = sandbox.glomers("sweep --strategy points --seeds 0..1");
+    ended.expect_said(&["shows none of the test's writes", "TransactionTestCase"]);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL and pytest"]
+fn a_failing_suite_leaves_the_file_and_reports_its_cause() {
+    let suite = SUITE.replace("os.environ['DATABASE_URL']", "'host=postgres'");
+    let Some(sandbox) = project_in_python(&suite) else { return };
+    sandbox.glomers("init").expect_code(2).expect_said(&["looked up the name `postgres`"]);
+    assert!(cluster_file(&sandbox).contains("tests/test_users.py"));
+}
+
+#[test]
+fn a_project_that_cannot_be_translated_gets_no_file() {
+    if !has_virtual_time() {
+        return;
+    }
+    let suite = [("go.mod", "module a"), ("a_test.go", "func TestA")];
+    for (files, expected) in [
+        (&[("notes.txt", "")][..], "has no tests of a known runner"),
+        (&suite, "SQLite is not enough"),
+        (&[suite[0], ("a_test.go", "testcontainers func TestA")], "all tests start containers"),
+        (&[("compose.yaml", "services:\n  db:\n   image: a\n  - b")], "compose.yaml, line 4: "),
+    ] {
+        let sandbox = Sandbox::new();
+        for (path, text) in files {
+            sandbox.write(path, text);
+        }
+        sandbox.glomers("init").expect_code(254).expect_noted(&[expected]);
+        assert!(!sandbox.path().join("cluster.toml").exists());
+    }
+}
+
+#[test]
+fn a_compose_file_is_not_taken_for_a_program() {
+    let sandbox = Sandbox::new();
+    sandbox.write("compose.yaml", COMPOSE);
+    sandbox
+        .glomers("sweep compose.yaml")
+        .expect_code(254)
+        .expect_noted(&["init --from compose.yaml"]);
+    sandbox
+        .glomers("init --from absent.yaml")
+        .expect_code(254)
+        .expect_noted(&["can't read absent.yaml"]);
+    sandbox.glomers("sweep").expect_code(254).expect_noted(&["glomers init"]);
+}

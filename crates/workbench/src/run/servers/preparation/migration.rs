@@ -1,0 +1,143 @@
+//! Runs the test's command `migrate` beside the stores, and stops them cleanly.
+
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use glomers_node::{CrashLoss, Time};
+use glomers_world::internal::surroundings;
+use glomers_world::{ExitReport, HostIndex, LoggedError, ProcessSpec, TcpOptions, World};
+
+use super::{PrepareError, TIMEOUT};
+use crate::plan::ClusterFile;
+use crate::plan::cluster_file::definition::MIGRATE;
+use crate::plan::span::Span;
+use crate::run::ending::RunError;
+use crate::run::obstacles::Obstacles;
+use crate::run::servers::command::TERMINATE;
+use crate::run::servers::exit::Exit;
+use crate::run::servers::logs::quote_end;
+use crate::run::servers::{Progress, Readiness, Servers};
+
+struct Migration<'a> {
+    servers: Servers,
+    world: World,
+    obstacles: Obstacles,
+    launcher: &'a ProcessSpec,
+    signal: &'static AtomicUsize,
+    /// The hosts that have started, each with its role and its directory.
+    started: Vec<(HostIndex, usize, PathBuf)>,
+}
+
+/// Returns the index of each role that has taken part, with the directory that has its files.
+pub(super) fn run(
+    file: &ClusterFile,
+    mut world: World,
+    launcher: &ProcessSpec,
+    signal: &'static AtomicUsize,
+) -> Result<Vec<(usize, PathBuf)>, PrepareError> {
+    surroundings(&mut world).features.awaits_java_compiler = true;
+    let nodes = file.nodes().unwrap_or_default();
+    let mut servers = Servers::new(file, &nodes, &mut world).map_err(RunError::from)?;
+    servers.has_deploys = true;
+    servers.enable_tcp(TcpOptions::new(servers.hosts.clone()), true, &mut world);
+    let obstacles = Obstacles::watch(&servers.hosts, &mut world);
+
+    let mut migration =
+        Migration { servers, world, obstacles, launcher, signal, started: Vec::new() };
+    migration.start_stores()?;
+    migration.migrate()?;
+    migration.stop()?;
+    Ok(migration.started.into_iter().map(|(_, role, directory)| (role, directory)).collect())
+}
+
+impl Migration<'_> {
+    fn start_stores(&mut self) -> Result<(), PrepareError> {
+        let mut readiness = Readiness::of_stores(&self.servers);
+        loop {
+            match readiness.check(&self.servers, &self.world) {
+                Progress::Start(hosts) => _ = self.start(hosts.start)?,
+                Progress::Waiting(until) => self.turn_without_exit(until)?,
+                Progress::SetUp(_) => unreachable!("the parser refuses such a store"),
+                Progress::Failed { reason, .. } => return Err(PrepareError::Failed(reason)),
+                Progress::Ready => return Ok(()),
+            }
+        }
+    }
+
+    fn migrate(&mut self) -> Result<(), PrepareError> {
+        let index = self.servers.hosts.len() - 1;
+        let (host, name) = (self.start(index)?, self.servers.hosts[index].clone());
+        self.servers.start_task(&mut self.world, host, MIGRATE);
+
+        // The launcher enforces the test's timeout.
+        let result = loop {
+            match self.servers.task_result(&name, MIGRATE) {
+                Some(result) => break result,
+                None if self.world.is_alive(host) => self.turn_without_exit(Time::MAX)?,
+                None => break Err(self.servers.logs.lines(&name, MIGRATE)),
+            }
+        };
+        let Err(log) = result else {
+            self.world.kill(host);
+            return Ok(());
+        };
+
+        let causes = self.obstacles.explain(&mut self.world);
+        let limits = self.world.model_limits().iter();
+        let notes: String = limits.map(|limit| format!("\n{limit}")).collect();
+        // A summary often follows the error itself.
+        let error = LoggedError::last_in(log.join("\n").as_bytes());
+        let error = error.map_or(".".to_owned(), |error| format!(": {}", error.summary));
+        let log = quote_end(&log);
+        Err(PrepareError::Failed(format!(
+            "the command `migrate` failed{error}{causes}{log}{notes}"
+        )))
+    }
+
+    /// After a clean stop, no run has to begin with a recovery.
+    fn stop(&mut self) -> Result<(), PrepareError> {
+        let deadline = self.world.now() + TIMEOUT;
+        for (host, ..) in self.started.clone() {
+            if self.world.is_alive(host) {
+                self.servers.start_task(&mut self.world, host, TERMINATE);
+            }
+            while self.world.is_alive(host) {
+                if self.world.now() >= deadline {
+                    return Err(PrepareError::Failed(format!(
+                        "after `migrate`, {} did not stop within {} of SIGTERM",
+                        self.world.id(host),
+                        Span(TIMEOUT)
+                    )));
+                }
+                self.turn(deadline)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn start(&mut self, index: usize) -> Result<HostIndex, RunError> {
+        let (name, mut launcher) = (self.servers.hosts[index].clone(), self.launcher.clone());
+        launcher.directory.as_mut_os_string().push(format!("-{MIGRATE}-{index}"));
+        launcher.log_file.as_mut_os_string().push(format!("-{index}"));
+        let directory = launcher.directory.clone();
+
+        let spec = self.servers.prepare_host(index, launcher)?;
+        let host = self.world.add_machine(name, &spec, CrashLoss::Nothing)?;
+        self.started.push((host, self.servers.definition.role_index(index), directory));
+        Ok(host)
+    }
+
+    fn turn_without_exit(&mut self, until: Time) -> Result<(), PrepareError> {
+        let Some(mut exit) = self.turn(until)? else { return Ok(()) };
+        self.servers.attribute(&mut exit);
+        Err(PrepareError::Failed(format!("{:#}", Exit::of(&exit))))
+    }
+
+    fn turn(&mut self, until: Time) -> Result<Option<ExitReport>, PrepareError> {
+        let exit = self.world.turn(until).map_err(RunError::from)?.exits.pop();
+        if self.signal.load(Ordering::Relaxed) != 0 {
+            return Err(PrepareError::Interrupted);
+        }
+        Ok(exit)
+    }
+}
