@@ -79,11 +79,18 @@ impl Effect {
         remains: Vec<String>,
     ) -> Self {
         let has = |deviation| differences.iter().any(|it| it.deviation == deviation);
+        // A record that is inserted and then updated has a value that neither reading has.
+        let has_write = |outcome| writes.iter().any(|write| write.outcome == outcome);
+        let has_stopped = !is_acknowledged
+            && has_write(WriteOutcome::Committed)
+            && has_write(WriteOutcome::Missing)
+            && !has_write(WriteOutcome::Added);
+
         let extent = if has(Deviation::Repeated) {
             Extent::Twice
         } else if remains.is_empty() {
             Extent::None
-        } else if has(Deviation::Missing) {
+        } else if has(Deviation::Missing) || has_stopped {
             Extent::Part
         } else {
             Extent::Other
@@ -147,5 +154,25 @@ impl WriteOutcome {
     /// Its name in reports and results.
     pub(crate) fn name(self) -> &'static str {
         ["committed", "repeated", "missing", "added"][self as usize]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::WriteOutcome::{Added, Committed, Missing};
+    use super::*;
+
+    #[test]
+    fn a_failed_request_that_stops_between_two_writes_of_a_record_is_half_done() {
+        let extent = |is_acknowledged, outcomes: &[WriteOutcome]| {
+            let writes = outcomes.iter().map(|outcome| Write::new("write", *outcome)).collect();
+            let (table, field) = ("files".to_owned(), Some("path".to_owned()));
+            let value = Difference { table, field, deviation: Deviation::Other, counts: None };
+            Effect::new("POST /".into(), is_acknowledged, writes, vec![value], vec!["files".into()])
+                .extent
+        };
+        assert_eq!(extent(false, &[Committed, Missing]), Extent::Part);
+        assert_eq!(extent(false, &[Committed, Missing, Added]), Extent::Other);
+        assert_eq!(extent(true, &[Committed, Missing]), Extent::Other);
     }
 }
