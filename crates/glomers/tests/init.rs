@@ -81,10 +81,24 @@ fn a_suite_that_rolls_back_is_told_which_tests_to_choose() {
 #[test]
 #[ignore = "needs PostgreSQL and pytest"]
 fn a_failing_suite_leaves_the_file_and_reports_its_cause() {
-    let suite = SUITE.replace("os.environ['DATABASE_URL']", "'host=postgres'");
+    let suite = SUITE.replace("os.environ['DATABASE_URL']", "'host=db.example'");
     let Some(sandbox) = project_in_python(&suite) else { return };
-    sandbox.glomers("init").expect_code(2).expect_said(&["looked up the name `postgres`"]);
+    sandbox.glomers("init").expect_code(2).expect_said(&["looked up the name `db.example`"]);
     assert!(cluster_file(&sandbox).contains("tests/test_users.py"));
+}
+
+#[test]
+#[ignore = "needs PostgreSQL and pytest"]
+fn the_name_or_the_port_that_the_tests_use_is_adopted() {
+    for (address, expected) in
+        [("host=database", "[host.database]"), ("host=localhost port=15432", "\"15432:5432\"")]
+    {
+        let address = format!("'{address} user=postgres'");
+        let suite = SUITE.replace("os.environ['DATABASE_URL']", &address);
+        let Some(sandbox) = project_in_python(&suite) else { return };
+        sandbox.glomers("init").expect_code(0);
+        assert!(cluster_file(&sandbox).contains(expected), "{}", cluster_file(&sandbox));
+    }
 }
 
 #[test]

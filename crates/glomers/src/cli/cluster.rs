@@ -47,12 +47,12 @@ pub(super) fn read(path: &Path, arguments: &[String]) -> Result<ClusterFile, Cli
     };
     let text = fs::read_to_string(path).map_err(|error| unreadable(&error))?;
     let path = system::canonical(path).map_err(|error| unreadable(&error))?;
-    of_text(path, text, arguments, false)
+    of_text(&path, text, arguments, false)
 }
 
 /// Like [`read`], for a file at an absolute path that need not exist yet.
 pub(super) fn of_text(
-    path: PathBuf,
+    path: &Path,
     text: String,
     arguments: &[String],
     is_quiet: bool,
@@ -61,17 +61,17 @@ pub(super) fn of_text(
         let problem = "its path is not valid UTF-8";
         return Err(CliError::Arguments(format!(
             "can't read the cluster file {}: {problem}.",
-            shown(&path)
+            shown(path)
         )));
     }
-    let mut file = ClusterFile::new(&path, text, arguments.to_vec());
-    let invalid = |mistake| CliError::Arguments(located(&path, &mistake));
-    let Expansion { text, mut warnings } = expand(&path, &file.text).map_err(invalid)?;
+    let mut file = ClusterFile::new(path, text, arguments.to_vec());
+    let invalid = |mistake| CliError::Arguments(located(path, &mistake));
+    let Expansion { text, mut warnings } = expand(path, &file.text).map_err(invalid)?;
     *expansion_mut(&mut file) = text;
-    file.accepted = read_accepted(&path)?.1;
+    file.accepted = read_accepted(path)?.1;
 
     file.check_faults(&[&NODE_FAULTS[..], &LINK_FAULTS].concat(), &LINK_FAULTS).map_err(invalid)?;
-    warnings.extend(file.lint().map_err(invalid)?.iter().map(|it| located(&path, it)));
+    warnings.extend(file.lint().map_err(invalid)?.iter().map(|it| located(path, it)));
     for warning in warnings.iter().filter(|_| !is_quiet) {
         output::note(&format!("warning: {warning}"));
     }

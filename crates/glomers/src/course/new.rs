@@ -102,7 +102,8 @@ pub struct Project<'a> {
 pub enum ProjectError {
     /// The directory exists and is not empty.
     #[error(
-        "the directory `{}` is not empty. Name a new directory, as in `glomers new my-node`.",
+        "the directory `{}` is not empty. Name a new directory, as in `glomers new my-node`. \
+         To test an existing project, run `glomers init` in it.",
         .0.display()
     )]
     Exists(PathBuf),

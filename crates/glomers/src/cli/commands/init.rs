@@ -99,7 +99,7 @@ fn report_success(draft: &Draft, selection: &Selection) -> Result<ExitStatus, Cl
         text = text.replace(" pass and reach ", " passes and reaches ");
     }
     if !selection.has_commits {
-        text += &format!("\n\nBut no case commits anything. {COMMIT_ADVICE}");
+        text += &format!("\n\nBut no case commits to its database. {COMMIT_ADVICE}");
     }
     let (text, sweep) = (wrap::paragraphs(&text), shell::own("sweep --budget 10m"));
     output::print(&format!("\n{}\n\nTo look for bugs:\n  {sweep}\n", text.trim_end()))?;

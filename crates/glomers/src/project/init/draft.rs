@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use glomers_workbench::internal::Variables;
 
-use super::hosts::Host;
+use super::hosts::{Host, host_name};
 use super::migrations::Migration;
 use super::suite::Suite;
 use crate::project::paths;
@@ -33,6 +33,7 @@ pub(crate) struct Draft {
     untried_migrations: VecDeque<Migration>,
     /// The values that repairs have given to variables.
     tried_names: BTreeSet<(String, String)>,
+    is_renamed: bool,
     /// What it leaves out, each with the reason.
     pub(crate) omissions: Vec<String>,
 }
@@ -65,6 +66,7 @@ impl Draft {
             migration: None,
             untried_migrations: migrations.into(),
             tried_names: BTreeSet::new(),
+            is_renamed: false,
             omissions,
         }
     }
@@ -74,9 +76,38 @@ impl Draft {
         self.hosts.iter().map(|host| format!("{} ({})", host.name, host.builtin)).collect()
     }
 
-    /// Adds the user, the database or the schema that the report of a failed run misses. Returns
-    /// the change in words, or `None` if nothing is left to try.
+    /// Adds what the report of a failed run misses. Returns the change in words, or `None` if
+    /// nothing is left to try.
     pub(crate) fn repair(&mut self, report: &str) -> Option<String> {
+        self.add_data(report).or_else(|| self.add_port(report)).or_else(|| self.rename_host(report))
+    }
+
+    /// A project moves a port slightly, as to 5433, or adds a digit, as in 15432.
+    fn add_port(&mut self, report: &str) -> Option<String> {
+        let text = report.lines().find_map(|line| capture("that, localhost:* refused", line))?;
+        let port: u16 = text.parse().ok()?;
+        if self.hosts.iter().flat_map(|host| &host.ports).any(|(taken, _)| *taken == port) {
+            return None;
+        }
+        let is_like = |usual: u16| usual.abs_diff(port) < 10 || text.contains(&usual.to_string());
+        let host = self.hosts.iter_mut().find(|host| is_like(host.server.port))?;
+        host.ports.push((port, host.server.port));
+        Some(format!("{} at localhost:{port}", host.name))
+    }
+
+    /// Only a single host is renamed, and only once.
+    fn rename_host(&mut self, report: &str) -> Option<String> {
+        let name = capture("looked up the name `*`", report).filter(|it| **it == host_name(it))?;
+        let [host] = &mut self.hosts[..] else { return None };
+        if std::mem::replace(&mut self.is_renamed, true) {
+            return None;
+        }
+        name.clone_into(&mut host.name);
+        Some(format!("the host's name {name}"))
+    }
+
+    /// Adds a missing user, database or schema.
+    fn add_data(&mut self, report: &str) -> Option<String> {
         for index in 0..self.hosts.len() {
             let host = &mut self.hosts[index];
             let opening = format!("{} returned an error", host.name);

@@ -59,6 +59,13 @@ pub(super) fn of_drivers(manifests: &str) -> Vec<Host> {
         .collect()
 }
 
+/// The nearest name that a host may have.
+pub(super) fn host_name(name: &str) -> String {
+    let name = name.replace(|it: char| !it.is_ascii_alphanumeric() && it != '_', "-");
+    let is_reserved = RESERVED_NAMES.contains(&name.as_str()) || name.ends_with("-client");
+    if is_reserved { name + "-server" } else { name }
+}
+
 impl Host {
     fn new(server: &'static Server, flavor: &Flavor) -> Self {
         Self {
@@ -85,10 +92,7 @@ fn translate(
     let mut omit =
         |what: &str, why: &str| omissions.push(format!("{what} of {}: {why}", service.name));
 
-    host.name = service.name.replace(|it: char| !it.is_ascii_alphanumeric() && it != '_', "-");
-    if RESERVED_NAMES.contains(&host.name.as_str()) || host.name.ends_with("-client") {
-        host.name += "-server";
-    }
+    host.name = host_name(&service.name);
     if let Some(version) = servers::major_version(service.image_parts().1.trim_start_matches("pg"))
     {
         host.builtin += &format!(":{version}");

@@ -11,17 +11,19 @@ import contextvars
 import functools
 import sys
 import threading
+from collections.abc import Callable
+from contextlib import closing
 from socket import socket  # A mock of the network would replace the module's attribute later.
-from typing import Any, Callable
+from typing import Any
 from urllib.parse import quote, urlsplit
 
-Describe = Callable[[Any], "tuple[str, str]"]
+Describe = Callable[[Any], tuple[str, str]]
 
 _is_marking = contextvars.ContextVar("is_marking", default=False)
 _lock = threading.Lock()
 
 
-@functools.lru_cache(maxsize=None)
+@functools.cache
 def _listener() -> socket:
     """All marks share a port, since Glomers takes a call to another port for that of a mock."""
     listener = socket()
@@ -37,12 +39,9 @@ class Mark:
         with _lock:
             self.client.connect(_listener().getsockname())
             self.server, _ = _listener().accept()
-
-    def __enter__(self) -> Mark:
         self.token = _is_marking.set(True)
-        return self
 
-    def __exit__(self, *_: object) -> None:
+    def close(self) -> None:
         _is_marking.reset(self.token)
         self.client.close()
         self.server.close()
@@ -84,7 +83,7 @@ def _marked(call: Callable[..., Any], describe: Describe) -> Callable[..., Any]:
     def marked(self: Any, request: Any, *arguments: Any, **options: Any) -> Any:
         if _is_marking.get():
             return call(self, request, *arguments, **options)
-        with Mark(*describe(request)) as mark:
+        with closing(Mark(*describe(request))) as mark:
             _wait(mark.begin())
             status = 500
             try:
@@ -102,7 +101,7 @@ def _marked_async(call: Callable[..., Any], describe: Describe) -> Callable[...,
     async def marked(self: Any, request: Any) -> Any:
         if _is_marking.get():
             return await call(self, request)
-        with Mark(*describe(request)) as mark:
+        with closing(Mark(*describe(request))) as mark:
             await _wait_in_loop(mark.begin())
             status = 500
             try:

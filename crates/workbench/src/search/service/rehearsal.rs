@@ -1,5 +1,7 @@
 //! Runs a suite without faults, to learn whether a sweep of it would be of any use.
 
+use std::collections::BTreeSet;
+
 use glomers_check::{Operation, Validity};
 
 use crate::executor::{ExecuteError, Executor};
@@ -8,6 +10,7 @@ use crate::plan::cluster_file::TEST;
 use crate::plan::service::PROBE_SEED;
 use crate::run::CheckedPlan;
 use crate::run::account::Account;
+use crate::run::requests::Entry;
 use crate::search::judge::Run;
 use crate::workloads;
 
@@ -25,7 +28,7 @@ pub struct Rehearsal {
     pub end: RehearsalEnd,
     /// The cases of the first execution that may have sent a request to another host.
     pub cases: usize,
-    /// Whether any request has caused a sync.
+    /// Whether any request has caused a sync, and no host has only rolled back.
     pub has_commits: bool,
     /// The verdict and its findings, one below the other.
     pub report: String,
@@ -76,8 +79,19 @@ pub fn rehearse(plan: &Plan, executor: &Executor<'_>) -> Result<Rehearsal, Execu
 
     let findings = conclusion.findings.iter().map(|finding| finding.sentence.as_str());
     let report = Vec::from_iter([conclusion.sentence.as_str()].into_iter().chain(findings));
-    let has_commits = account.exchanges.iter().any(|exchange| exchange.synced_at.is_some());
-    Ok(Rehearsal { end, cases, has_commits, report: report.join("\n"), plan })
+    Ok(Rehearsal { end, cases, has_commits: has_commits(account), report: report.join("\n"), plan })
+}
+
+/// A suite that rolls back in its database may still write to a cache.
+fn has_commits(account: &Account) -> bool {
+    let synced = account.exchanges.iter().filter(|exchange| exchange.synced_at.is_some());
+    let committing = BTreeSet::from_iter(synced.map(|exchange| &exchange.request.dest));
+    let mut rollbacks = account.requests.iter().filter(|request| is_rollback(request));
+    !committing.is_empty() && rollbacks.all(|request| committing.contains(&request.dest))
+}
+
+pub(super) fn is_rollback(request: &Entry) -> bool {
+    request.name.to_ascii_uppercase().starts_with("ROLLBACK")
 }
 
 fn reaching_cases(account: &Account) -> usize {

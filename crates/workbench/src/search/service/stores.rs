@@ -6,13 +6,13 @@ use std::time::Duration;
 use glomers_protocol::NodeId;
 
 use super::baseline::ProbeError;
-use super::rehearsal::COMMIT_ADVICE;
+use super::rehearsal::{COMMIT_ADVICE, is_rollback};
 use crate::executor::{ExecuteError, Executor};
 use crate::plan::service::{PointKind, REPAIR_TIME};
 use crate::plan::{Plan, PlannedHost};
 use crate::run::CheckedPlan;
 use crate::run::account::{Account, Snapshot, StateError};
-use crate::run::requests::{Entry, MIN_WAIT, Status};
+use crate::run::requests::{MIN_WAIT, Status};
 use crate::search::judge::{Run, with_readings};
 
 /// The data is read this often during the execution, since the suite may end with a flush.
@@ -58,7 +58,6 @@ pub(in crate::search) fn examine(
         if replicas.iter().any(|host| has_changed(host, &snapshots)) {
             visibility.is_constant = false;
         } else if replicas[0].has_state {
-            let is_rollback = |it: &Entry| it.name.to_ascii_uppercase().starts_with("ROLLBACK");
             let advice = match baseline.requests.iter().any(is_rollback) {
                 true => COMMIT_ADVICE,
                 false => "Does it read the right database, and do the tests commit?",

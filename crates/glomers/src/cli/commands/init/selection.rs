@@ -86,7 +86,7 @@ impl<'a> Selector<'a> {
                 Attempt::Ran(run) => match run.end {
                     RehearsalEnd::Passes | RehearsalEnd::PassesOnce => passed.push((name, run)),
                     RehearsalEnd::Isolated => {
-                        isolated.push((name, Failure::Run(Box::new(run.plan))))
+                        isolated.push((name, Failure::Run(Box::new(run.plan))));
                     }
                     RehearsalEnd::Fails => failed.push((name, Failure::Run(Box::new(run.plan)))),
                 },
@@ -166,7 +166,7 @@ impl<'a> Selector<'a> {
 
     fn attempt(&mut self, draft: &Draft) -> Result<Attempt, CliError> {
         let is_quiet = std::mem::replace(&mut self.has_warned, true);
-        let mut file = cluster::of_text(self.path.to_owned(), draft.to_string(), &[], is_quiet)?;
+        let mut file = cluster::of_text(self.path, draft.to_string(), &[], is_quiet)?;
         let plan = default_for_cluster(&file, self.sources)?;
 
         if let Err(error) = cluster::build(&file, true) {

@@ -5,7 +5,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use glomers_node::{CrashLoss, Time};
 use glomers_world::internal::surroundings;
-use glomers_world::{ExitReport, HostIndex, LoggedError, ProcessSpec, TcpOptions, World};
+use glomers_world::{
+    Deviation, ExitReport, HostIndex, LoggedError, ProcessSpec, TcpOptions, World,
+};
 
 use super::{PrepareError, TIMEOUT};
 use crate::plan::ClusterFile;
@@ -83,7 +85,8 @@ impl Migration<'_> {
         };
 
         let causes = self.obstacles.explain(&mut self.world);
-        let limits = self.world.model_limits().iter();
+        let limits =
+            self.world.model_limits().iter().filter(|it| it.deviation == Deviation::Killed);
         let notes: String = limits.map(|limit| format!("\n{limit}")).collect();
         // A summary often follows the error itself.
         let error = LoggedError::last_in(log.join("\n").as_bytes());
