@@ -8,7 +8,7 @@ use glomers_protocol::NodeId;
 use crate::plan::PlannedHost;
 use crate::plan::cluster_file::TEST;
 use crate::plan::service::{Context, Point, PointKind, role};
-use crate::run::requests::transactions::{SEPARATOR, Transactions};
+use crate::run::requests::transactions::{SEPARATOR, Transactions, is_commit};
 use crate::run::requests::{Entry, StatementDigest, name};
 use crate::run::test_host::{CaseRun, likely_case};
 
@@ -108,8 +108,9 @@ pub(in crate::search) fn points(
         context.is_shared = likely.is_none() && case.is_some_and(|case| case.is_shared);
         context.has_sleep = case.is_some_and(|case| case.traffic.has_slept);
         let roles = (role(hosts, &entry.src), role(hosts, &entry.dest));
-        // Each route has its own code for the error of a write.
-        let route = within.clone().filter(|_| !is_sync(entry) && writes.contains(&words));
+        // Each route has its own code for the error of a write. A commit need not cause a sync.
+        let is_write = writes.contains(&words) || is_commit(&words);
+        let route = within.clone().filter(|_| !is_sync(entry) && is_write);
         let request = (entry.kind, roles, words.clone(), context.after.clone(), route);
         context.within.clone_from(&within);
         let is_later =

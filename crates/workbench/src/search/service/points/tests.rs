@@ -1,5 +1,5 @@
 use super::*;
-use crate::run::requests::samples::queries;
+use crate::run::requests::samples::{queries, request};
 
 fn describe(points: &[Point]) -> Vec<String> {
     let requests = points.iter().filter(|point| point.kind == PointKind::Request);
@@ -57,4 +57,21 @@ fn transactions_with_the_same_last_statement_have_different_commits() {
         ]
     );
     assert_eq!(commits[1].counterpart(&[], &entries, &[]).as_ref(), Some(&commits[1]));
+}
+
+#[test]
+fn each_route_has_its_own_commit_even_without_a_sync() {
+    let mut entries = Vec::new();
+    for (second, route) in [(7, "POST /orders"), (8, "POST /refunds")] {
+        let mut call = request("POST", second).request;
+        (call.name, call.dest) = (route.to_owned(), "api".into());
+        entries.push(call.clone());
+        entries.extend(queries(&["COMMIT"]).into_iter().filter(|entry| !is_sync(entry)));
+        call.is_reply = true;
+        entries.push(call);
+    }
+
+    let commits = points_of(&entries, &entries).into_iter().filter(|it| it.words == "COMMIT");
+    let routes = Vec::from_iter(commits.filter_map(|point| point.context.within));
+    assert_eq!(routes, ["POST /orders", "POST /refunds"]);
 }
