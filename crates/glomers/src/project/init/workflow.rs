@@ -31,7 +31,7 @@ pub(super) fn files(root: &Path) -> Vec<PathBuf> {
 
 /// The job that runs tests beside the most built-in servers, or else beside Docker.
 pub(super) fn read(root: &Path, files: &[PathBuf]) -> Result<Setup, String> {
-    let mut best = ((false, false, 0), Setup::default());
+    let mut best = ((false, false, 0, false), Setup::default());
     for path in files {
         let workflow = yaml::read(root, path)?;
         let located = |problem| yaml::located(root, path, problem);
@@ -43,7 +43,7 @@ pub(super) fn read(root: &Path, files: &[PathBuf]) -> Result<Setup, String> {
             let servers = setup.services.iter().filter(|it| it.server().is_some()).count();
             let runs_tests = setup.commands.iter().any(|line| runs_tests(line));
             let uses_docker = setup.commands.iter().any(|line| line.starts_with("docker"));
-            let rank = (servers > 0, runs_tests, servers);
+            let rank = (servers > 0, runs_tests, servers, name.contains("test"));
             if (servers > 0 || runs_tests && uses_docker) && rank > best.0 {
                 best = (rank, setup);
             }

@@ -115,8 +115,7 @@ impl<'a> Selector<'a> {
         omit(draft, failed.into_iter().map(|(name, _)| name), "they fail without faults");
         omit(draft, isolated.into_iter().map(|(name, _)| name), "they reach no database");
         if untried > 0 {
-            let rest = count(untried as u64, "further file");
-            draft.omissions.push(format!("the tests in {rest} or packages: they were not tried"));
+            draft.omissions.push("all other tests: they were not tried".to_owned());
         }
         self.combine(draft, passed).map(Ok)
     }
