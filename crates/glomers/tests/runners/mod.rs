@@ -87,12 +87,12 @@ fn django() {
 fn go_with_equal_names_in_two_packages() {
     let files = [
         ("go.mod", "module bank\n"),
-        ("a/bank_test.go", include_str!("bank_test.go")),
-        ("a/word", "first"),
-        ("b/bank_test.go", include_str!("bank_test.go")),
-        ("b/word", "second"),
+        ("orders/bank_test.go", include_str!("bank_test.go")),
+        ("orders/word", "first"),
+        ("refunds/bank_test.go", include_str!("bank_test.go")),
+        ("refunds/word", "second"),
     ];
-    check(project(("go", "version"), &files), "go", "b › TestPay//_(GET)");
+    check(project(("go", "version"), &files), "go", "refunds › TestPay//_(GET)");
 }
 
 #[test]

@@ -107,7 +107,9 @@ pub(super) fn detect(root: &Path, commands: &[String]) -> Option<Suite> {
 
     let own = files.iter().filter_map(|path| path.strip_prefix(&suite.directory).ok());
     let is_setting = |path: &&Path| SETTINGS.iter().any(|it| path.to_string_lossy().contains(it));
-    let settings = own.filter(is_setting).take(MAX_SETTINGS);
+    // A tool's own file, such as vitest.config.ts, only changes its reports on GitHub.
+    let is_of_tool = |path: &Path| path.to_string_lossy().contains(".config.");
+    let settings = own.filter(is_setting).filter(|path| !is_of_tool(path)).take(MAX_SETTINGS);
     suite.settings = settings.map(|path| read(&suite.directory.join(path))).collect();
     Some(suite)
 }

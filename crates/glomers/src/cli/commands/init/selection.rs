@@ -2,7 +2,6 @@
 
 use std::num::NonZero;
 use std::path::Path;
-use std::time::Duration;
 
 use glomers_check::Mode;
 use glomers_protocol::text::{count, list};
@@ -16,7 +15,6 @@ use crate::cli::args::plan::default_for_cluster;
 use crate::cli::cluster;
 use crate::cli::error::CliError;
 use crate::execution::virtual_run;
-use crate::platform::clock::Stopwatch;
 use crate::project::init::Draft;
 
 /// A sweep executes a case many times for each of its requests, so this many are enough to start.
@@ -24,8 +22,8 @@ const ENOUGH_CASES: usize = 15;
 const MAX_CANDIDATES: usize = 12;
 /// If this many fail before any passes, the cause is not in the candidates.
 const MAX_FAILURES: usize = 3;
-/// After this time, no further candidate is tried once one has passed.
-const TIME_LIMIT: Duration = Duration::from_secs(60);
+/// Once a candidate has passed, only this many more are tried.
+const MAX_FURTHER: usize = 4;
 
 /// What the selected tests do.
 pub(super) struct Selection {
@@ -68,12 +66,13 @@ impl<'a> Selector<'a> {
         &mut self,
         draft: &mut Draft,
     ) -> Result<Result<Selection, Failure>, CliError> {
-        let stopwatch = Stopwatch::start();
+        let mut further = 0;
         let mut passed: Vec<(String, Box<Rehearsal>)> = Vec::new();
         let (mut failed, mut isolated) = (Vec::new(), Vec::new());
 
         for name in draft.candidates.clone().into_iter().take(MAX_CANDIDATES) {
             draft.tests = vec![name.clone()];
+            further += usize::from(!passed.is_empty());
             let attempt = if passed.is_empty() {
                 self.try_with_repairs(draft)?
             } else {
@@ -97,7 +96,7 @@ impl<'a> Selector<'a> {
                 true => failed.len() == MAX_FAILURES,
                 false => {
                     committing.map(|(_, run)| run.cases).sum::<usize>() >= ENOUGH_CASES
-                        || stopwatch.elapsed() >= TIME_LIMIT
+                        || further == MAX_FURTHER
                 }
             };
             if is_done {
