@@ -5,6 +5,7 @@ pub mod data_files;
 pub mod folders;
 #[cfg(unix)]
 pub mod fork_lock;
+pub mod frames;
 pub mod host;
 pub mod losses;
 pub mod neighbors;

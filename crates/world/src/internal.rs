@@ -3,6 +3,7 @@
 mod in_process;
 
 pub use glomers_lockstep::internal::call_log::LoggedCall;
+pub use glomers_lockstep::internal::frames::Frame;
 pub use glomers_lockstep::internal::host::Miss;
 pub use glomers_lockstep::internal::{
     data_files, folders, neighbors, plain_path, stalls, used_files,

@@ -278,14 +278,15 @@ impl Excerpt {
             Some(Progress::Answered) => ", reply lost",
             None => "",
         };
-        Some(match &row.peer {
+        let step = match &row.peer {
             None => Step::event(at, Some(host), text!("{} {logs} {}", name(host), quote)),
             Some(peer) => Step::payload(
                 at,
                 host,
                 text!("{} → {}{sent}{fate}: {}", name(host), name(peer), quote),
             ),
-        })
+        };
+        Some(step.at_frames(row.frames.clone()))
     }
 }
 
@@ -329,6 +330,7 @@ mod tests {
             text: text.to_owned(),
             payload_bytes: None,
             mark: None,
+            frames: Vec::new(),
         };
         for blank in
             ["", "   ", "[pool] ", "\tor later.", "[2026-01-01 00:00:03,120: WARNING/Main] "]

@@ -4,6 +4,7 @@ use glomers_check::internal::CompactSort;
 use glomers_check::{Text, Value, text};
 use glomers_node::Time;
 use glomers_protocol::NodeId;
+use glomers_world::internal::Frame;
 use serde::{Deserialize, Serialize};
 
 use crate::trace::Position;
@@ -38,6 +39,9 @@ pub struct Step {
     is_fault: bool,
     #[serde(skip)]
     pub(super) has_payload: bool,
+    /// Where the program was, including the frames of libraries.
+    #[serde(skip)]
+    pub(super) frames: Vec<Frame>,
 }
 
 /// Decides which steps a short report shows, and which a long trail omits first.
@@ -124,6 +128,7 @@ impl Step {
             importance: Importance::Normal,
             is_fault: false,
             has_payload: false,
+            frames: Vec::new(),
         }
     }
 
@@ -131,6 +136,10 @@ impl Step {
     pub(super) fn message(at: Position, route: Text, [short, full]: [Text; 2]) -> Self {
         let step = Self::event(at, None, text!("{}: {}", &route, full));
         Self { route: Some(route), summary: Some(short), ..step }
+    }
+
+    pub(super) fn at_frames(self, frames: Vec<Frame>) -> Self {
+        Self { frames, ..self }
     }
 
     pub(super) fn into_fault(self) -> Self {

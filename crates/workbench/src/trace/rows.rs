@@ -21,6 +21,7 @@ use std::iter;
 use glomers_node::Time;
 use glomers_protocol::NodeId;
 use glomers_protocol::text::count;
+use glomers_world::internal::Frame;
 use glomers_world::journal::Record;
 
 pub use self::comparison::Differences;
@@ -53,6 +54,8 @@ pub struct Row {
     pub payload_bytes: Option<u64>,
     /// How it differs from the run without faults.
     pub mark: Option<Mark>,
+    /// The stack of a request's sender, or that of a logged error. Empty if it is unknown.
+    pub frames: Vec<Frame>,
 }
 
 /// What a [`Row`] is.
@@ -134,8 +137,17 @@ pub fn microseconds(time: Time) -> i64 {
 
 impl Row {
     fn new(kind: RowKind, host: Option<NodeId>, text: String) -> Self {
-        let (time_us, peer, payload_bytes, mark) = (None, None, None, None);
-        Self { time_us, sequence: u64::MAX, kind, host, peer, text, payload_bytes, mark }
+        Self {
+            time_us: None,
+            sequence: u64::MAX,
+            kind,
+            host,
+            peer: None,
+            text,
+            payload_bytes: None,
+            mark: None,
+            frames: Vec::new(),
+        }
     }
 
     /// The row with the size of its payload instead of the content, for sharing.
