@@ -5,7 +5,7 @@
 //! - `virtual_run` executes plans without a run directory, for searches;
 //! - `seeds` records the runs of a sweep, and `shard` finds this process's part of one;
 //! - `diff`, `determinism` and `node_replay` compare runs; `snapshot` copies the files of one;
-//! - `call_logs` compares the system calls of two runs;
+//! - `call_logs` compares the system calls of two runs; `stack_replay` reads the stacks of one;
 //! - `bundled` hosts the bundled nodes, and `launcher` real servers;
 //! - `leftovers` finds files that outlive a run, and `certificates` errors that its date causes.
 
@@ -26,6 +26,7 @@ mod recorder;
 pub(crate) mod seeds;
 pub(crate) mod shard;
 pub(crate) mod snapshot;
+mod stack_replay;
 pub mod status;
 pub(crate) mod virtual_run;
 
@@ -304,6 +305,10 @@ fn write_results(
                 false => Some(executor.run(Job::new(calm)).ok()?.conclusion),
             }
         });
+        if let Err(error) = stack_replay::add_stacks(directory.path(), plan, &conclusion, &executor)
+        {
+            problems.push(format!("can't write {}: {error}", files::STACKS));
+        }
         if let Err(error) = timeline::restamp_logs(directory.path()) {
             problems.push(format!("can't put the logs on the clock of the report: {error}"));
         }

@@ -4,6 +4,7 @@ mod call_log;
 mod data_files;
 mod host;
 mod network;
+mod stacks;
 mod stalls;
 
 use std::io;

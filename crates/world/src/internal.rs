@@ -3,7 +3,7 @@
 mod in_process;
 
 pub use glomers_lockstep::internal::call_log::LoggedCall;
-pub use glomers_lockstep::internal::frames::Frame;
+pub use glomers_lockstep::internal::frames::{Frame, keep_shared_callers};
 pub use glomers_lockstep::internal::host::Miss;
 pub use glomers_lockstep::internal::{
     data_files, folders, neighbors, plain_path, stalls, used_files,
@@ -19,6 +19,7 @@ pub use crate::preparation::shim::behind_shim;
 pub use crate::program::memory_fault::is_memory_fault;
 pub use crate::records::Payload;
 pub use crate::secrets::Secrets;
+pub use crate::stacks::{StackRecorder, Stacks};
 pub use crate::transport::PublishedPort;
 pub use crate::world::hardware::{
     discarded_files, fail_change, file_changes, recovered_files, surroundings, thaw,
@@ -32,6 +33,12 @@ pub use crate::world::work::work;
 /// From now on, a long-tailed latency has no late messages.
 pub fn end_long_tail(world: &mut crate::World) {
     world.network.end_long_tail();
+}
+
+/// Records the stacks of the threads that send requests or stall, once the world has its
+/// [origin](crate::World::set_origin). The run is the same, but slower.
+pub fn record_stacks(world: &mut crate::World) -> StackRecorder {
+    world.records.stacks.get_or_insert_default().clone()
 }
 
 /// Whether this system supports and permits virtual time. Starts a process, but does not run it.

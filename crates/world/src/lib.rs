@@ -68,7 +68,8 @@
 //!   network.
 //! - `model_limit`: [`ModelLimit`], a difference between virtual time and Linux; `stuck_thread`:
 //!   [`StuckThread`]; `world::stuck`: finds threads that spin or are blocked; `world::stalls`:
-//!   holds single threads; `call_log`: the system calls of all programs.
+//!   holds single threads; `call_log`: the system calls of all programs; `stacks`: the source
+//!   lines from which they send.
 //! - `traffic`: message counts by type and sender, and the limit that detects a [`MessageStorm`];
 //!   `world::storm`: ends the storm.
 //! - `wake`: [`WakeHandle`], to end a wait from outside.
@@ -107,6 +108,7 @@ mod released;
 mod schedule;
 mod secrets;
 pub mod services;
+mod stacks;
 mod states;
 mod stuck_thread;
 mod traffic;

@@ -3,6 +3,7 @@
 
 use std::borrow::Cow;
 
+use glomers_lockstep::internal::frames::Frame;
 use glomers_node::Time;
 use glomers_node::sans_io::{Agreements, KeyedValue, Report};
 use glomers_protocol::NodeId;
@@ -19,6 +20,7 @@ use crate::note::{Note, NoteKind};
 use crate::options::Limits;
 use crate::program::{Line, LineSplitter};
 use crate::properties::Properties;
+use crate::stacks::StackRecorder;
 use crate::states::States;
 use crate::traffic::TrafficMeter;
 use crate::violation::{ProtocolViolation, ProtocolViolations, ViolationKind};
@@ -59,6 +61,8 @@ pub(crate) struct Records {
     pub(crate) connection_statistics: ConnectionStatistics,
     pub(crate) datagram_watchers: Vec<DatagramWatcher>,
     pub(crate) datagram_statistics: DatagramStatistics,
+    /// `None` unless the caller has asked for stacks.
+    pub(crate) stacks: Option<StackRecorder>,
     /// The limit on bytes in flight to one host, which the overflow violation quotes.
     pub(crate) in_flight_limit_bytes: usize,
 }
@@ -89,6 +93,7 @@ impl Records {
             connection_statistics: ConnectionStatistics::default(),
             datagram_watchers: Vec::new(),
             datagram_statistics: DatagramStatistics::default(),
+            stacks: None,
             in_flight_limit_bytes: limits.input_bytes,
         }
     }
@@ -197,6 +202,18 @@ impl Records {
         self.connection_statistics.count(event);
         for watcher in &mut self.connection_watchers {
             watcher(now, connection, &event);
+        }
+    }
+
+    /// Whether the programs must read their stacks. No report names a request of their startup.
+    pub(crate) fn wants_stacks(&self) -> bool {
+        self.stacks.is_some() && self.comparisons.origin.is_some()
+    }
+
+    /// Keeps the stack of the thread that has caused the next record.
+    pub(crate) fn stack(&mut self, frames: &[Frame]) {
+        if let Some(stacks) = &self.stacks {
+            stacks.add(self.journal.record_count(), frames);
         }
     }
 

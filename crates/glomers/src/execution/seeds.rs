@@ -8,13 +8,14 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use glomers_workbench::executor::{ExecuteError, Executor, Job, Nodes};
-use glomers_workbench::internal::{Backlog, Campaign, Recorder, Run, RunJob, work};
+use glomers_workbench::internal::{Backlog, Campaign, Recorder, Run, RunJob, judge_replay, work};
 use glomers_workbench::plan::Plan;
 use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::{CheckedPlan, Event, RunError};
 use glomers_workbench::search::sweep::SeedResult;
 use glomers_workbench::verdict::Conclusion;
 use glomers_world::Journal;
+use glomers_world::internal::record_stacks;
 
 use super::history::HistoryFollower;
 use super::{Concluded, Report, Request, TestError, leftovers, virtual_run};
@@ -22,7 +23,7 @@ use crate::platform::clock::Stopwatch;
 use crate::platform::scratch::Scratch;
 use crate::store::run_directory::log::Log;
 use crate::store::run_directory::manifest::NodeProgram;
-use crate::store::run_directory::{StoreError, files, timeline};
+use crate::store::run_directory::{StoreError, files, stacks, timeline};
 
 /// Like [`Campaign::run`], but `see` also gets the run of each seed whose result `is_wanted`.
 /// `executor` must host `program`.
@@ -88,6 +89,12 @@ impl UnstoredRun {
 
     pub(crate) fn plan(&self) -> &CheckedPlan {
         &self.run.plan
+    }
+
+    /// The same run with the verdict that a replay of it gets, which may take control runs.
+    pub(crate) fn judged(mut self, executor: &Executor<'_>) -> Result<Self, ExecuteError> {
+        self.run.conclusion = judge_replay(&self.run.plan, self.run.conclusion, executor)?;
+        Ok(self)
     }
 
     /// Writes the run directory that [`run`](super::run) would write. `request` must have the
@@ -162,10 +169,16 @@ pub(super) fn record_in(
     let (disks, logs) = (Scratch::new().ok()?, output.join(files::NODE_LOGS));
     fs::create_dir(output).and_then(|()| fs::create_dir(&logs)).ok()?;
     let nodes = LoggedNodes { program, disks: disks.path(), logs: &logs };
-    let run = recorded_job(plan, output).and_then(|job| executor.with_nodes(&nodes).run(job));
+    let run = recorded_job(plan, output).and_then(|mut job| {
+        let recorder = record_stacks(job.world());
+        Ok((executor.with_nodes(&nodes).run(job)?.conclusion, recorder.take()))
+    });
     // The comparison is optional, and reads logs on either clock.
-    let _ = if run.is_ok() { timeline::restamp_logs(output) } else { fs::remove_dir_all(output) };
-    Some(run.ok()?.conclusion)
+    let _ = match &run {
+        Ok((_, senders)) => stacks::write(output, senders).and(timeline::restamp_logs(output)),
+        Err(_) => fs::remove_dir_all(output),
+    };
+    Some(run.ok()?.0)
 }
 
 /// A job that writes its journal and its payloads to `output`.

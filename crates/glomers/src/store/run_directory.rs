@@ -21,6 +21,7 @@ pub mod journal;
 pub(crate) mod log;
 pub mod manifest;
 pub mod reading;
+pub(crate) mod stacks;
 pub(crate) mod timeline;
 
 use std::path::{Path, PathBuf};
@@ -40,6 +41,8 @@ pub mod files {
     pub const JOURNAL: &str = "run.journal";
     /// The bytes that the hosts sent through sockets. They may hold passwords.
     pub(crate) const PAYLOADS: &str = "run.payloads";
+    /// The stacks of the threads that sent requests or stalled: paths, lines and function names.
+    pub(crate) const STACKS: &str = "stacks.json";
     /// The journal, payloads and logs of the same run without faults, if a test program failed.
     pub(crate) const WITHOUT_FAULTS: &str = "without-faults";
     /// For each host, the world's time in microseconds from which the times in its log count.

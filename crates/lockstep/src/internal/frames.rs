@@ -1,6 +1,10 @@
 //! Positions in the source code of a program.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
+
+use crate::net::ConnectionId;
 
 /// One call on a stack, as a program or its debug information names it. Lists of frames begin with
 /// the innermost one.
@@ -13,4 +17,30 @@ pub struct Frame {
     /// The name of the function, if it is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub function: Option<String>,
+}
+
+/// The stacks of the threads that have sent something. An unknown stack is empty or absent.
+#[derive(Debug, Default)]
+pub struct Senders {
+    /// For each connection that the program has opened, the frames that all its writes share.
+    pub writes: BTreeMap<ConnectionId, Vec<Frame>>,
+    /// The stack for each datagram, by its index among those that the caller takes next.
+    pub datagrams: BTreeMap<usize, Vec<Frame>>,
+}
+
+/// A program whose stacks can be read.
+pub trait ReadsStacks {
+    /// From now on, reads the stack of each thread that sends a request or stalls. The run is the
+    /// same, but slower.
+    fn read_stacks(&mut self);
+
+    /// The senders since the last call. Take them together with the socket events and datagrams.
+    fn take_senders(&mut self) -> Senders;
+}
+
+/// Removes the inner frames in which `stack` differs from `other`. The rest have called both.
+pub fn keep_shared_callers(stack: &mut Vec<Frame>, other: &[Frame]) {
+    let pairs = stack.iter().rev().zip(other.iter().rev());
+    let shared = pairs.take_while(|(one, other)| one == other).count();
+    stack.drain(..stack.len() - shared);
 }

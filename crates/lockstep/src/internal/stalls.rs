@@ -7,6 +7,8 @@ use std::fmt;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::str::FromStr;
 
+use super::frames::Frame;
+
 /// Where the threads of a program can be stalled. This is fixed when the program starts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Stalling {
@@ -97,6 +99,9 @@ pub struct Stall {
     pub unreached_ns: u64,
     /// What is known about the thread's position: `in main.add (node.go:58)`. Not escaped.
     pub location: String,
+    /// The thread's stack, if [stacks are read](super::frames::ReadsStacks). Unlike the location,
+    /// it has directories and the lines of Python, and so is no part of a run's journal.
+    pub frames: Vec<Frame>,
 }
 
 /// Why some kinds of sites can't be used. It displays as a clause that calls the program "it".

@@ -8,6 +8,7 @@
 //! - `agenda`: the waits that may end next; `jobs`: processes that a signal has stopped;
 //! - `spinning`: pauses for threads that never wait; `budget`: the limit on CPU time;
 //! - `stalls`: where threads are to be held in the middle of their work;
+//! - `stacks`: the source lines from which threads send;
 //! - `streams`: standard input and output; `syncs`: the syncs in progress;
 //! - `data_files`: the reads of its own files, and the writes that a fault fails;
 //! - `volumes`: the waits that another machine can end;
@@ -23,6 +24,7 @@ pub(super) mod readiness;
 pub(super) mod request;
 pub(super) mod signals;
 pub(super) mod spinning;
+mod stacks;
 pub(super) mod stalls;
 pub(super) mod streams;
 pub(super) mod syncs;

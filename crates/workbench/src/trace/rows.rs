@@ -21,7 +21,7 @@ use std::iter;
 use glomers_node::Time;
 use glomers_protocol::NodeId;
 use glomers_protocol::text::count;
-use glomers_world::internal::Frame;
+use glomers_world::internal::{Frame, Stacks};
 use glomers_world::journal::Record;
 
 pub use self::comparison::Differences;
@@ -103,6 +103,8 @@ pub struct RowSources<'a> {
     pub logs: Vec<Log<'a>>,
     /// The content of the traffic.
     pub payloads: Payloads<'a>,
+    /// The stacks of the threads that have sent requests.
+    pub stacks: Stacks,
     /// Whether the operations are executions of a test program.
     pub has_test: bool,
     /// Whether JSON messages get rows.

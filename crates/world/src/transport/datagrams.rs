@@ -6,6 +6,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_lockstep::Process;
+use glomers_lockstep::internal::frames::Frame;
 use glomers_lockstep::net::{self, DatagramError};
 
 use super::machines::MachineIndex;
@@ -55,8 +56,13 @@ struct Sent {
 }
 
 impl Stack<'_> {
-    /// Sends a datagram of a host's program.
-    pub(super) fn send_datagram(&mut self, host: HostIndex, mut packet: net::Datagram) {
+    /// Sends a datagram of a host's program, whose thread had the stack `sender`.
+    pub(super) fn send_datagram(
+        &mut self,
+        host: HostIndex,
+        mut packet: net::Datagram,
+        sender: &[Frame],
+    ) {
         let to = self.address_datagram(host, &mut packet);
         let machines = &self.transport.machines;
         let Some((from, to)) = machines.running(host).zip(to) else { return };
@@ -76,6 +82,7 @@ impl Stack<'_> {
         let is_between_nodes = !machines[from].is_exempt && !machines[to].is_exempt;
         let sent = Rc::new(Sent { datagram, packet, from, to, is_between_nodes });
         self.transport.datagrams.next_number += 1;
+        self.records.stack(sender);
         self.record_datagram(&sent, DatagramEvent::Sent);
         let decision = self.network.transmit(self.now, sent.route());
         self.follow(&sent, decision);

@@ -3,6 +3,7 @@
 use std::net::SocketAddrV4;
 use std::time::Duration;
 
+use glomers_lockstep::internal::frames::{Frame, ReadsStacks};
 use glomers_lockstep::internal::host::Hosting;
 use glomers_lockstep::net::{ConnectionId, SocketEvent};
 use xxhash_rust::xxh3::xxh3_64;
@@ -28,11 +29,13 @@ impl Stack<'_> {
         let Some(process) = self.hosts[host.slot()].lockstep_mut() else { return };
         let (events, datagrams) = (process.take_socket_events(), process.take_datagrams());
         let loopback_pairs = process.take_loopback_pairs();
+        let senders = process.take_senders();
         for miss in process.take_misses() {
             self.record_miss(host, miss);
         }
-        for datagram in datagrams {
-            self.send_datagram(host, datagram);
+        for (index, datagram) in datagrams.into_iter().enumerate() {
+            let sender = senders.datagrams.get(&index).map_or(&[][..], Vec::as_slice);
+            self.send_datagram(host, datagram, sender);
         }
         for event in events {
             if let SocketEvent::Connect { connection, local, remote } = event {
@@ -43,7 +46,8 @@ impl Stack<'_> {
             } else if let Some(&(number, side)) =
                 self.transport.sockets.get(&(host, event.connection()))
             {
-                self.update(number, |stack, stream| stack.handle_event(stream, side, event));
+                let sender = senders.writes.get(&event.connection()).map_or(&[][..], Vec::as_slice);
+                self.update(number, |stack, it| stack.handle_event(it, side, event, sender));
             }
         }
     }
@@ -91,9 +95,15 @@ impl Stack<'_> {
         stream
     }
 
-    fn handle_event(&mut self, stream: &mut Stream, side: Side, event: SocketEvent) {
+    fn handle_event(
+        &mut self,
+        stream: &mut Stream,
+        side: Side,
+        event: SocketEvent,
+        sender: &[Frame],
+    ) {
         match event {
-            SocketEvent::Data { bytes, .. } => self.send_data(stream, side, bytes),
+            SocketEvent::Data { bytes, .. } => self.send_data(stream, side, bytes, sender),
             SocketEvent::Shutdown { .. } => {
                 stream.end_mut(side).has_sent_fin = true;
                 self.record(stream, ConnectionEvent::Closed { from: side });
@@ -127,8 +137,9 @@ impl Stack<'_> {
     }
 
     /// Sends a write, in one piece or in several.
-    fn send_data(&mut self, stream: &mut Stream, from: Side, mut data: Vec<u8>) {
+    fn send_data(&mut self, stream: &mut Stream, from: Side, mut data: Vec<u8>, sender: &[Frame]) {
         let (bytes, hash) = (data.len() as u32, xxh3_64(&data) as u32);
+        self.records.stack(sender);
         self.record(stream, ConnectionEvent::Sent { from, bytes, hash });
         self.records.payload(&records::Payload {
             time: self.now,

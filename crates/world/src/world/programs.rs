@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
+use glomers_lockstep::internal::frames::ReadsStacks;
 use glomers_lockstep::internal::stalls::{Census, Stall, Stalling};
 use glomers_node::sans_io::Report;
 use glomers_node::{CrashLoss, NodeId, Time};
@@ -293,6 +294,11 @@ impl World {
             self.network.delivered(now, arrival, body, &mut self.records);
         });
         written.expect("memory takes whatever is written");
+        if self.records.wants_stacks()
+            && let Some(process) = stepped.process_mut()
+        {
+            process.read_stacks();
+        }
         let work_before = super::work::of(stepped.process());
         let outcome = stepped.step(now, &input, &mut output);
         self.programs.work += super::work::of(stepped.process()) - work_before;

@@ -31,9 +31,10 @@ impl World {
         }
     }
 
-    /// The next stall that has begun. It lasts until the caller ends it.
+    /// The next stall that has begun. It lasts until the caller ends it. Its stack is kept for the
+    /// next record of the journal, with which the caller announces it.
     pub fn take_stall(&mut self) -> Option<(HostIndex, Stall)> {
-        self.programs.stalls.pop_front()
+        self.programs.stalls.pop_front().inspect(|(_, stall)| self.records.stack(&stall.frames))
     }
 
     /// Ends a stall, or cancels one that has not begun.

@@ -17,7 +17,7 @@ use glomers_world::World;
 
 use super::journal::Journal;
 use super::manifest::{RunClock, RunFile};
-use super::{files, reading};
+use super::{files, reading, stacks};
 use crate::platform::{atomic_file, system};
 
 /// The capture of a run ends after this many bytes.
@@ -139,6 +139,7 @@ impl Timeline {
                 origin: rows::origin(&mut journal.records()),
                 logs: self.open_logs(directory, &mut notes),
                 payloads: payloads(directory),
+                stacks: stacks::read(directory),
                 has_test: self.has_test,
                 has_messages: self.has_messages && !self.has_test,
             };

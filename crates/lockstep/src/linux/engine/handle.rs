@@ -89,6 +89,7 @@ impl Tree {
             counters: Default::default(),
             notices: Vec::new(),
             call_log: Vec::new(),
+            stacks: None,
             random_nudges: program.has_random_nudges.then(|| Rng::new(seed, Stream::Nudges)),
             program,
         };

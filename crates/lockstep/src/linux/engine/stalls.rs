@@ -14,6 +14,7 @@ use self::steps::Stepper;
 use super::flow::{Flow, Handled};
 use super::probe::Probe;
 use super::{loops, shortcuts};
+use crate::internal::frames::Frame;
 use crate::internal::stalls::{Point, Restriction, Search, Stall, StallId, Stalling};
 use crate::linux::kernel::arch::{self, BREAKPOINT_ADVANCE, DebugRegisters, Registers};
 use crate::linux::kernel::code::Code;
@@ -146,7 +147,8 @@ pub(super) fn on_call(tree: &mut Tree, request: &Request) -> Option<Action> {
     }
     let arm = take_arm(tree, &point, hit)?;
     let location = format!("before {point} {}", locate(tree, id, request.position()));
-    hold(tree, id, arm, location, None);
+    let frames = tree.frames(id, request.position());
+    hold(tree, id, arm, (location, frames), None);
     Some(Wait::for_event(Event::Stall).into())
 }
 
@@ -191,12 +193,13 @@ fn reach(tree: &mut Tree, id: Id, address: u64, point: &Point) -> Handled {
         let report = if is_armed { step(tree, id, |it| it.pass(point))?.1 } else { None };
         return resume(tree, id, report);
     };
-    let location = locate(tree, id, &Registers::of(tree.tasks.thread(id).tid)?);
+    let registers = Registers::of(tree.tasks.thread(id).tid)?;
+    let position = (locate(tree, id, &registers), tree.frames(id, &registers));
     let (store, report) = step(tree, id, |stepper| stepper.advance(arm.site.stores))?;
     if report.is_some() {
         return resume(tree, id, report);
     }
-    hold(tree, id, arm, location, store);
+    hold(tree, id, arm, position, store);
     loops::park(tree, id, Wait::for_event(Event::Stall));
     Ok(Flow::Stopped)
 }
@@ -279,12 +282,18 @@ fn locate(tree: &mut Tree, id: Id, registers: &Registers) -> String {
     })
 }
 
-fn hold(tree: &mut Tree, thread: Id, arm: Arm, location: String, store: Option<(u64, Vec<u8>)>) {
+fn hold(
+    tree: &mut Tree,
+    thread: Id,
+    arm: Arm,
+    (location, frames): (String, Vec<Frame>),
+    store: Option<(u64, Vec<u8>)>,
+) {
     let (Arm { id, site, sample, .. }, now_ns) = (arm, tree.clock.now_ns);
     let unreached_ns =
         sample.map_or(0, |it| if it.since_ns == 0 { u64::MAX } else { now_ns - it.since_ns });
     tree.tasks.thread_mut(thread).spin.streak = None;
-    tree.stalls.begun.push(Stall { id, site, unreached_ns, location });
+    tree.stalls.begun.push(Stall { id, site, unreached_ns, location, frames });
     tree.stalls.held.insert(id, Held { thread, since_ns: now_ns, store });
 }
 

@@ -3,13 +3,16 @@
 //! - `binary`: the functions of an executable or a library; `go_table`: those of a Go program;
 //! - `names`: what the name of a function or a source file says about its origin;
 //! - `lines`: source lines, from DWARF; `unwind`: the callers of a function;
+//! - `stack_reader`: the source lines of a thread's stack; `python`: those of CPython;
 //! - `sites`: the instructions of a function that can safely have a breakpoint.
 
 mod binary;
 mod go_table;
 mod lines;
 mod names;
+mod python;
 mod sites;
+mod stack_reader;
 mod unwind;
 
 use std::iter;
@@ -20,6 +23,7 @@ pub(crate) use self::binary::Binary;
 use self::go_table::GoTable;
 pub(crate) use self::names::Origin;
 pub(crate) use self::sites::sites;
+pub(crate) use self::stack_reader::StackReader;
 use self::unwind::Frame;
 use super::arch::{Registers, is_supervisors};
 use super::elf::Executable;

@@ -16,8 +16,9 @@ const SECTION_HEADER_BYTES: usize = 64;
 /// The flag `SHF_COMPRESSED`, and the size of the `Elf64_Chdr` that such a section begins with.
 const COMPRESSED: u64 = 0x800;
 const COMPRESSION_HEADER_BYTES: usize = 24;
-/// The size of an `Elf64_Sym`, and the type of a function.
+/// The size of an `Elf64_Sym`, and the types of a variable and a function.
 const SYMBOL_BYTES: usize = 24;
+const VARIABLE: u8 = 1;
 const FUNCTION: u8 = 2;
 const MAX_STRING_BYTES: u64 = 256;
 /// More is never read at once, whatever sizes the file claims.
@@ -76,6 +77,14 @@ impl Executable {
         self.sections.iter().copied().find(|it| self.has_string(names, it.name.into(), name))
     }
 
+    /// The section that is linked at an address, and the offset of the address in it.
+    pub(crate) fn section_at(&self, address: u64) -> Option<(Section, u64)> {
+        self.sections.iter().filter(|section| section.address != 0).find_map(|&section| {
+            let offset = address.checked_sub(section.address)?;
+            (offset < section.size).then_some((section, offset))
+        })
+    }
+
     /// The section that another refers to, such as the names of its symbols.
     pub(crate) fn linked_to(&self, section: Section) -> Option<Section> {
         self.sections.get(section.link as usize).copied()
@@ -83,16 +92,25 @@ impl Executable {
 
     /// The addresses and names of the functions that a table of symbols defines.
     pub(crate) fn functions(&self, kind: u32) -> Option<Vec<(Range<u64>, String)>> {
+        self.symbols(kind, FUNCTION)
+    }
+
+    /// The same for variables.
+    pub(crate) fn variables(&self, kind: u32) -> Option<Vec<(Range<u64>, String)>> {
+        self.symbols(kind, VARIABLE)
+    }
+
+    fn symbols(&self, kind: u32, symbol_type: u8) -> Option<Vec<(Range<u64>, String)>> {
         let table = self.section_of_type(kind)?;
         let names = self.content(self.linked_to(table)?)?;
-        let function = |symbol: &[u8]| {
+        let parse = |symbol: &[u8]| {
             let [start, size] = [field(symbol, 8)?, field(symbol, 16)?].map(u64::from_le_bytes);
             let name = names.get(u32::from_le_bytes(field(symbol, 0)?) as usize..)?;
             let name = String::from_utf8_lossy(name.split(|&byte| byte == 0).next()?);
-            let is_defined = symbol[4] & 15 == FUNCTION && start != 0;
+            let is_defined = symbol[4] & 15 == symbol_type && start != 0;
             is_defined.then(|| (start..start.saturating_add(size), name.into_owned()))
         };
-        Some(self.content(table)?.chunks_exact(SYMBOL_BYTES).filter_map(function).collect())
+        Some(self.content(table)?.chunks_exact(SYMBOL_BYTES).filter_map(parse).collect())
     }
 
     /// A whole section, decompressed if necessary.

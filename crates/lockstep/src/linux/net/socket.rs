@@ -92,6 +92,8 @@ pub(super) struct Connection {
     pub(super) local: SocketAddr,
     pub(super) remote: SocketAddr,
     pub(super) route: Route,
+    /// Whether this end has opened the connection.
+    pub(super) is_initiator: bool,
     /// Whether it has opened a connection within the machine, which its first write may expose.
     pub(super) is_exposable: bool,
     pub(super) phase: Phase,
@@ -131,6 +133,7 @@ impl Connection {
             local,
             remote,
             route,
+            is_initiator: matches!(phase, Phase::Connecting { .. }),
             is_exposable: false,
             phase,
             is_reported: false,

@@ -195,6 +195,17 @@ impl Stack {
         Some((id, self.connections.get(&id)?))
     }
 
+    /// The connection of a socket, if the program has opened it and the caller carries its data.
+    pub(crate) fn outbound_connection(&self, inode: Inode) -> Option<ConnectionId> {
+        let (id, connection) = self.connection_of(inode)?;
+        (connection.is_initiator && matches!(connection.route, Route::Network)).then_some(id)
+    }
+
+    /// How many datagrams wait for the caller.
+    pub(crate) fn outgoing_datagrams(&self) -> usize {
+        self.outgoing.len()
+    }
+
     fn add_connection(&mut self, connection: Connection) -> ConnectionId {
         let id = ConnectionId(self.next_connection);
         self.next_connection += 1;

@@ -13,6 +13,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use nix::sys::stat::fstat;
 
 use super::budget::Budget;
+use super::stacks::Stacks;
 use super::stalls::Stalls;
 use super::streams::Streams;
 use super::tasks::Tasks;
@@ -79,6 +80,8 @@ pub(crate) struct Tree {
     pub(crate) counters: Counters,
     pub(crate) notices: Vec<Notice>,
     pub(crate) call_log: Vec<LoggedCall>,
+    /// `None` unless the caller has asked for them.
+    pub(crate) stacks: Option<Stacks>,
     /// Only in tests of the supervisor.
     pub(crate) random_nudges: Option<Rng>,
 }

@@ -140,7 +140,7 @@ impl Nemesis {
         now: Time,
         context: &mut FaultContext<'_>,
     ) -> Option<Step> {
-        let (host, Stall { id, site, unreached_ns, location }) = context.world.take_stall()?;
+        let (host, Stall { id, site, unreached_ns, location, .. }) = context.world.take_stall()?;
         let node = context.world.id(host).clone();
         let planned = self.stalls.planned.extract_if(.., |it| it.stall == (host, id)).next();
         let (start, end) = match &planned {

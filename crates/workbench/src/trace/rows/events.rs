@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use glomers_check::Operation;
 use glomers_protocol::NodeId;
 use glomers_protocol::text::{escape, excerpt};
-use glomers_world::internal::Payload;
+use glomers_world::internal::{Payload, keep_shared_callers};
 use glomers_world::journal::Record;
 use glomers_world::{Connection, ConnectionEvent, Datagram, DatagramEvent, HostRole, Side};
 
@@ -111,7 +111,7 @@ impl<'a> Events<'a> {
                 Some(self.write(event, connection, from, bytes))
             }
             EventKind::Connection(connection, change) => of_connection(connection, *change),
-            EventKind::Datagram(datagram, change) => self.of_datagram(datagram, change),
+            EventKind::Datagram(datagram, change) => self.of_datagram(event, datagram, change),
             _ => event.loss().map(|(message, reason)| {
                 let row = sent(message);
                 let text = format!("dropped ({}): {}", escape(&reason.to_string()), row.text);
@@ -137,6 +137,7 @@ impl<'a> Events<'a> {
     /// One row for a write and those that follow it at once, as a body follows its header.
     fn write(&mut self, first: &Event, connection: &Connection, from: Side, bytes: u32) -> Row {
         let (mut data, mut total, mut next) = (Vec::new(), 0, Some(bytes));
+        let mut frames = self.sources.stacks.at(first.position.sequence);
         while let Some(bytes) = next {
             total += u64::from(bytes);
             data.extend(self.sources.payloads.take(bytes).unwrap_or_default());
@@ -147,6 +148,8 @@ impl<'a> Events<'a> {
                     if (other.number, *side) == (connection.number, from)
                         && event.position.world_time == first.position.world_time =>
                 {
+                    let other = self.sources.stacks.at(event.position.sequence);
+                    keep_shared_callers(&mut frames, &other);
                     Some(*bytes)
                 }
                 _ => None,
@@ -156,7 +159,8 @@ impl<'a> Events<'a> {
         let kind = if from == Side::Initiator { RowKind::Request } else { RowKind::Reply };
         let [src, dest] = [connection.host(from), connection.host(from.peer())];
         let text = payloads::describe(&data[..data.len().min(SHOWN_BYTES)], total);
-        let mut row = Row { payload_bytes: Some(total), ..between([src, dest], kind, text) };
+        let mut row =
+            Row { payload_bytes: Some(total), frames, ..between([src, dest], kind, text) };
         // No stream can be decoded after a gap.
         self.requests.take_if(|_| data.len() as u64 != total);
         if let Some(requests) = &mut self.requests {
@@ -166,13 +170,19 @@ impl<'a> Events<'a> {
         row
     }
 
-    fn of_datagram(&mut self, datagram: &Datagram, change: &DatagramEvent) -> Option<Row> {
+    fn of_datagram(
+        &mut self,
+        event: &Event,
+        datagram: &Datagram,
+        change: &DatagramEvent,
+    ) -> Option<Row> {
         let (hosts, bytes) = ([&datagram.src, &datagram.dest], u64::from(datagram.bytes));
         let text = match change {
             DatagramEvent::Sent => {
                 let data = self.sources.payloads.take(datagram.bytes).unwrap_or_default();
                 let row = between(hosts, RowKind::Request, payloads::describe(&data, bytes));
-                return Some(Row { payload_bytes: Some(bytes), ..row });
+                let frames = self.sources.stacks.at(event.position.sequence);
+                return Some(Row { payload_bytes: Some(bytes), frames, ..row });
             }
             DatagramEvent::Refused => format!("datagram to port {} refused", datagram.dest_port),
             DatagramEvent::Dropped(reason) => format!("datagram dropped: {reason}"),

@@ -37,9 +37,11 @@ pub(super) fn send(
     let (destination, bytes) = (transfer.destination(family)?, transfer.read(0, transfer.length)?);
     let source = control::selected_source(tree, transfer)?;
     let near = tree.tasks.copy(request, request.int(0))?;
+    let index = tree.stack().outgoing_datagrams();
     if !tree.stack().send_datagram(socket, &near, source, destination, bytes)? {
         tree.notice(Notice::LostDatagram);
     }
+    tree.record_datagram_sender(request, index);
     Ok(transfer.length)
 }
 

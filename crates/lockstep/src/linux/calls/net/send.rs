@@ -71,6 +71,7 @@ fn send_stream(
         }
         request.transferred += bytes.len();
         tree.stack().send(socket, bytes);
+        tree.record_writer(request, socket);
     }
 }
 

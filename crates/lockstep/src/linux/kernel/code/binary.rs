@@ -1,6 +1,6 @@
 //! The functions of an executable or a library. They are read once for all runs of a search.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -8,17 +8,18 @@ use std::{fmt, fs};
 
 use super::go_table::GoTable;
 use super::lines::{Line, Lines};
-use super::names::{Namespace, Origin, RUNTIMES, demangle};
+use super::names::{Namespace, Origin, RUNTIMES, demangle, is_dispatcher};
 use super::unwind::FrameTable;
+use crate::internal::frames::Frame;
 use crate::linux::kernel::elf::{DYNAMIC_SYMBOLS, Executable, SYMBOLS, Section};
 
 /// Each cached binary holds a descriptor.
 const MAX_CACHED: usize = 128;
 
 pub(crate) struct Binary {
-    executable: Executable,
+    pub(super) executable: Executable,
     /// The file's name, without its directory.
-    name: String,
+    pub(super) name: String,
     origin: Origin,
     text: Option<Section>,
     /// In order of address.
@@ -30,6 +31,16 @@ pub(crate) struct Binary {
     pub(super) runtime: Option<&'static str>,
     functions: OnceLock<Vec<Function>>,
     lines: OnceLock<Option<Lines>>,
+    /// The results of `calls`, by address.
+    calls: Mutex<BTreeMap<u64, Arc<Calls>>>,
+}
+
+/// The source lines of one instruction: its own, and those at which its function was inlined.
+#[derive(Debug, Default)]
+pub(super) struct Calls {
+    pub(super) frames: Vec<Frame>,
+    /// Whether they end at a [dispatcher](is_dispatcher).
+    pub(super) is_dispatched: bool,
 }
 
 /// A function whose bounds its compiler has recorded.
@@ -83,6 +94,7 @@ impl Binary {
             runtime,
             functions: OnceLock::new(),
             lines: OnceLock::new(),
+            calls: Mutex::default(),
             executable,
         })
     }
@@ -144,16 +156,70 @@ impl Binary {
         if self.origin > origin {
             return Vec::new();
         }
+        let is_wanted = |Line { function, source }: &&Line| {
+            self.origin_of(function, source.as_ref().map(|it| it.0.as_str())) == origin
+        };
+        self.lines_at(address).iter().filter(is_wanted).map(Line::to_string).collect()
+    }
+
+    /// Whether it has the source lines of anything but the system's code.
+    pub(super) fn has_lines(&self) -> bool {
+        let has_dwarf = || self.executable.section_named(".debug_line").is_some();
+        self.is_go() || self.origin != Origin::System && has_dwarf()
+    }
+
+    /// Whether the caller of the function at an address can be found for certain.
+    pub(super) fn can_unwind(&self, address: u64) -> bool {
+        let is_go = || self.is_go() && self.symbol_at(address).is_some_and(|it| it.contains('.'));
+        self.frames.as_ref().is_some_and(|table| table.covers(address)) || is_go()
+    }
+
+    /// Whether the function at an address is a [dispatcher](is_dispatcher), by its symbol.
+    pub(super) fn dispatches_at(&self, address: u64) -> bool {
+        self.symbol_at(address).is_some_and(|symbol| is_dispatcher(&demangle(symbol)))
+    }
+
+    pub(super) fn has_function(&self, name: &str) -> bool {
+        self.symbols.iter().any(|symbol| symbol.1 == name)
+    }
+
+    pub(super) fn calls(&self, address: u64) -> Arc<Calls> {
+        let mut known = self.calls.lock().unwrap_or_else(PoisonError::into_inner);
+        Arc::clone(known.entry(address).or_insert_with(|| Arc::new(self.read_calls(address))))
+    }
+
+    fn read_calls(&self, address: u64) -> Calls {
+        let mut calls = Calls { frames: Vec::new(), is_dispatched: self.dispatches_at(address) };
+        if !self.has_lines() {
+            return calls;
+        }
+        // Go's table is faster to read than DWARF, which `go test` and `go run` also omit.
+        let of_go = self.go_table().and_then(|table| table.lines_at(address));
+        for Line { function, source } in of_go.unwrap_or_else(|| self.lines_at(address)) {
+            if is_dispatcher(&function) {
+                calls.is_dispatched = true;
+                break;
+            }
+            let Some((path, line @ 1..)) = source else { continue };
+            let is_own = self.origin_of(&function, Some(&path)) == Origin::Own;
+            // The relative path of a library could be taken for that of a file in the project.
+            if is_own || path.starts_with('/') {
+                let file = self.namespace.path_in_project(&path).to_owned();
+                calls.frames.push(Frame { file, line, function: Some(function) });
+            }
+        }
+        calls
+    }
+
+    /// The function at an address and those into which it was inlined, with their lines if known.
+    fn lines_at(&self, address: u64) -> Vec<Line> {
         let lines = self.lines.get_or_init(|| Lines::of(&self.executable));
         let mut lines = lines.as_ref().map(|lines| lines.at(address)).unwrap_or_default();
         if lines.is_empty() {
             let source = self.go_table().and_then(|table| table.line_at(address));
             lines.push(Line { function: self.describe(address), source });
         }
-        let is_wanted = |Line { function, source }: &&Line| {
-            self.origin_of(function, source.as_ref().map(|it| it.0.as_str())) == origin
-        };
-        lines.iter().filter(is_wanted).map(Line::to_string).collect()
+        lines
     }
 
     fn origin_of(&self, function: &str, path: Option<&str>) -> Origin {

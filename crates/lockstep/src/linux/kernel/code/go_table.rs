@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use gimli::{EndianSlice, LittleEndian, Reader};
 
+use super::lines::Line;
 use crate::linux::kernel::arch::INSTRUCTION_ALIGNMENT;
 use crate::linux::kernel::elf::{Executable, Section};
 
@@ -23,7 +24,19 @@ const INDEX: u64 = 64;
 const NAME: u64 = 4;
 const FILE_VALUES: u64 = 20;
 const LINE_VALUES: u64 = 24;
+const LIST_COUNT: u64 = 28;
 const UNIT: u64 = 32;
+/// Since Go 1.20, the offsets of further lists of values begin here. Those of its data follow.
+const LISTS: u64 = 44;
+/// The list with the index of the inlined call at each instruction, and the data with those calls.
+const INLINED_CALL_VALUES: u64 = LISTS + 4 * 2;
+const INLINED_CALLS: u64 = 3;
+/// The size of an `inlinedCall`, and its fields.
+const INLINED_CALL_BYTES: u64 = 16;
+const CALLEE_NAME: u64 = 4;
+const CALLER_OFFSET: u64 = 8;
+/// The index of the word `gofunc` in `moduledata`, from which the offsets of such data count.
+const FUNCTION_DATA_WORD: usize = 40;
 const MAX_VALUES_BYTES: u64 = 16 << 10;
 
 pub(super) struct GoTable<'a> {
@@ -62,11 +75,70 @@ impl GoTable<'_> {
     pub(super) fn line_at(&self, address: u64) -> Option<(String, u32)> {
         let function = self.find(address)?;
         let offset = address - self.start(function)?;
+        let file = |offset| self.value(function, FILE_VALUES, offset);
+        self.source(function, offset).filter(|_| file(offset) == file(0))
+    }
+
+    /// The line of an instruction, and those at which its function was inlined, innermost first.
+    /// `None` before Go 1.20.
+    pub(super) fn lines_at(&self, address: u64) -> Option<Vec<Line>> {
+        self.executable.u32(self.section, 0).filter(|magic| *magic == MAGIC_NUMBERS[1])?;
+        let function = self.find(address)?;
+        let mut offset = address - self.start(function)?;
+        let has_list = self.detail(function, LIST_COUNT)? > (INLINED_CALL_VALUES - LISTS) / 4;
+
+        let mut lines = Vec::new();
+        let mut inner_index = u32::MAX;
+        while has_list && let Some(index) = self.value(function, INLINED_CALL_VALUES, offset) {
+            // Each call is listed after the one that contains it.
+            if index >= inner_index {
+                return None;
+            }
+            let (name, caller_offset) = self.inlined_call(function, index)?;
+            lines.push(Line { function: name, source: Some(self.source(function, offset)?) });
+            (offset, inner_index) = (caller_offset, index);
+        }
+        let source = Some(self.source(function, offset)?);
+        lines.push(Line { function: self.name(function)?, source });
+        Some(lines)
+    }
+
+    /// The file and the line at an offset in a function.
+    fn source(&self, function: u64, offset: u64) -> Option<(String, u32)> {
         let file = self.value(function, FILE_VALUES, offset)?;
         let line = self.value(function, LINE_VALUES, offset)?;
         let entry = self.word(UNITS)? + 4 * (self.detail(function, UNIT)? + u64::from(file));
         let path = self.executable.string(self.section, self.word(FILES)? + self.word(entry)?)?;
-        (file == self.value(function, FILE_VALUES, 0)?).then_some((path, line))
+        Some((path, line))
+    }
+
+    /// The name of an inlined function, and an offset in `function` that has the line of its call.
+    fn inlined_call(&self, function: u64, index: u32) -> Option<(String, u64)> {
+        let field = LISTS + 4 * (self.detail(function, LIST_COUNT)? + INLINED_CALLS);
+        let calls = self.function_data()?.checked_add(self.detail(function, field)?)?;
+        let (section, calls) = self.executable.section_at(calls)?;
+        let call = calls + INLINED_CALL_BYTES * u64::from(index);
+        let word = |field| self.executable.u32(section, call + field).map(u64::from);
+
+        // In another layout, these would hardly be the start of a name and a part of the function.
+        let name = self.word(NAMES)? + word(CALLEE_NAME)?;
+        let follows_name = self.executable.bytes(self.section, name.checked_sub(1)?, 1)? == [0];
+        let offset = word(CALLER_OFFSET)?;
+        let is_inside = self.start(function)? + offset < self.start(function + 1)?;
+        let name = self.executable.string(self.section, name).filter(|it| it.contains('.'))?;
+        (follows_name && is_inside).then_some((name, offset))
+    }
+
+    /// The address of the data of all functions. The `moduledata` that has it begins with the
+    /// addresses of this table and of its names.
+    fn function_data(&self) -> Option<u64> {
+        let mut names = [".go.module", ".noptrdata"].into_iter();
+        let section = names.find_map(|name| self.executable.section_named(name))?;
+        let content = self.executable.content(section)?;
+        let words = content.as_chunks().0;
+        let start = [0, self.word(NAMES)?].map(|it| self.section.address.wrapping_add(it));
+        let module = words.windows(2).position(|it| it == start.map(u64::to_le_bytes))?;
+        words.get(module + FUNCTION_DATA_WORD).copied().map(u64::from_le_bytes)
     }
 
     /// The number of the function that contains an address.

@@ -1,5 +1,5 @@
-//! Tells a program's own code from that of its libraries, by the conventions of each toolchain. A
-//! mistake only makes a search slower, or a report less precise.
+//! Tells a program's own code from that of its libraries and event loops, by the conventions of
+//! each toolchain. A mistake only makes a search slower, or a report less precise.
 
 use cpp_demangle::{DemangleOptions, Symbol};
 
@@ -24,9 +24,10 @@ pub(super) enum Namespace {
     Other,
 }
 
+pub(super) const PYTHON: &str = "Python";
 /// A function that each interpreter or virtual machine exports, and its language.
 pub(super) const RUNTIMES: [(&str, &str); 7] = [
-    ("Py_IsInitialized", "Python"),
+    ("Py_IsInitialized", PYTHON),
     ("JNI_CreateJavaVM", "JVM"),
     ("ruby_init", "Ruby"),
     ("napi_module_register", "JavaScript"),
@@ -44,6 +45,16 @@ const SYSTEM_PACKAGES: &str = "runtime. runtime/ internal/ syscall. os/signal. g
 /// Parts of the paths at which toolchains keep the source of libraries.
 const LIBRARY_PATHS: &str = "/rustc/ /rust/deps/ /rustlib/ /registry/src/ /git/checkouts/ \
     /usr/include/ /usr/lib/ /include/c++/";
+/// Prefixes of the event loops of C and C++: libuv, libevent, libev, Redis, GLib, systemd, Asio,
+/// Qt and gRPC.
+const EVENT_LOOPS: &str = "uv_run uv__io_poll event_base_loop ev_run ev_invoke_pending \
+    aeProcessEvents g_main_context_dispatch sd_event_dispatch asio::detail::scheduler:: \
+    boost::asio::detail::scheduler:: QEventLoop:: grpc::CompletionQueue::";
+/// Prefixes of Rust's executors, and of the tasks that write for all users of a connection.
+const EXECUTORS: &str = "tokio::runtime::task:: tokio::runtime::scheduler:: tokio::runtime::park:: \
+    tokio::runtime::runtime:: tokio::task::local:: async_task:: async_executor:: \
+    async_io::driver:: futures_executor:: futures_lite::future::block_on hyper::proto:: h2:: \
+    redis::aio::multiplexed_connection:: rumqttc::eventloop::";
 
 impl Origin {
     /// The best origin that the functions of a binary can have.
@@ -73,6 +84,14 @@ impl Namespace {
         main_crate.map_or(Namespace::Other, Namespace::Rust)
     }
 
+    /// The path of a source file without the main module, with which `go build -trimpath` replaces
+    /// the project's directory.
+    pub(super) fn path_in_project<'a>(&self, path: &'a str) -> &'a str {
+        let module = if let Namespace::Go(module) = self { module.as_deref() } else { None };
+        let mut roots = module.into_iter().chain(["command-line-arguments", "."]);
+        roots.find_map(|root| path.strip_prefix(root)?.strip_prefix('/')).unwrap_or(path)
+    }
+
     /// The origin of a function, by its demangled name and its source file.
     pub(super) fn origin(&self, function: &str, path: Option<&str>) -> Origin {
         let is_own = match (self, path) {
@@ -93,6 +112,23 @@ impl Namespace {
         };
         if is_own { Origin::Own } else { Origin::Library }
     }
+}
+
+/// Whether a function does work that was queued elsewhere. Its callers have only started it, and
+/// are not the cause of what it does.
+pub(super) fn is_dispatcher(function: &str) -> bool {
+    let name = function.trim_start_matches('<');
+    // The wrapper that begins a goroutine has the line of its `go` statement.
+    let starts_goroutine = name == "runtime.goexit" || name.contains(".gowrap");
+    // Programs await such a future in a task of their own: `spawn(async { connection.await })`.
+    let drives_connection = name
+        .strip_suffix(" as core::future::future::Future>::poll")
+        .and_then(|future| future.split('<').next())
+        .is_some_and(|future| future.ends_with("::Connection"));
+    starts_goroutine
+        || drives_connection
+        || has_prefix(name, EVENT_LOOPS)
+        || has_prefix(name, EXECUTORS)
 }
 
 /// A symbol as the source code has it, without parameters and hashes.
@@ -131,6 +167,23 @@ mod tests {
             (&Namespace::Other, "_ZNSt5mutex4lockEv", None, Origin::Library),
         ] {
             assert_eq!(namespace.origin(&demangle(symbol), path), origin, "{symbol}");
+        }
+    }
+
+    #[test]
+    fn dispatchers_are_told_from_the_functions_that_write() {
+        let poll = |future| format!("<{future} as core::future::future::Future>::poll");
+        for (function, expected) in [
+            ("uv_run", true),
+            ("uv_try_write", false),
+            ("main.main.gowrap1", true),
+            ("main.main.deferwrap1", false),
+            ("tokio::runtime::task::raw::poll", true),
+            ("tokio::runtime::io::registration::Registration::poll_io", false),
+            (&poll("tokio_postgres::connection::Connection<S,T>"), true),
+            (&poll("sqlx_core::net::socket::Write<db::Connection>"), false),
+        ] {
+            assert_eq!(is_dispatcher(function), expected, "{function}");
         }
     }
 }

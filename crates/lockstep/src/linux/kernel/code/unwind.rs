@@ -68,6 +68,12 @@ impl FrameTable {
         Some(FrameTable { bytes, bases, functions })
     }
 
+    /// Whether the table describes the function at a linked address.
+    pub(super) fn covers(&self, linked: u64) -> bool {
+        let earlier = &self.functions[..self.functions.partition_point(|it| it.0.start <= linked)];
+        earlier.last().is_some_and(|(range, _)| range.contains(&linked))
+    }
+
     /// The caller of a function whose current instruction is linked at this address.
     pub(super) fn caller(&self, frame: &Frame, linked: u64, memory: Memory) -> Option<Frame> {
         let [stack, pointer, link] = DWARF_REGISTERS.map(Register);

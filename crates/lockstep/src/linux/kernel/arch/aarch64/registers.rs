@@ -15,9 +15,10 @@ const PC: usize = 32;
 const FLAGS: usize = 33;
 const COUNT: usize = 34;
 
-/// The register sets `NT_PRSTATUS`, `NT_PRFPREG` and `NT_ARM_SYSTEM_CALL`.
+/// The register sets `NT_PRSTATUS`, `NT_PRFPREG`, `NT_ARM_TLS` and `NT_ARM_SYSTEM_CALL`.
 const GENERAL_SET: usize = 1;
 const VECTOR_SET: usize = 2;
+const THREAD_SET: usize = 0x401;
 const CALL_SET: usize = 0x404;
 /// The 32 vector registers, and the status and control registers.
 const VECTOR_WORDS: usize = 65;
@@ -155,6 +156,12 @@ impl Registers {
     /// and the return address.
     pub(crate) fn frame(&self) -> u64 {
         self.words[FRAME]
+    }
+
+    /// The address of the thread's local storage.
+    pub(crate) fn thread_pointer(&self, tid: Tid) -> Result<u64> {
+        let mut words = [0];
+        ptrace::read_registers(tid, THREAD_SET, &mut words).map(|()| words[0])
     }
 
     /// The register in which a function gets its return address, if there is one.

@@ -160,6 +160,11 @@ impl Registers {
         self.general(RBP)
     }
 
+    /// The address of the thread's local storage.
+    pub(crate) fn thread_pointer(&self, _tid: Tid) -> Result<u64> {
+        Ok(self.segment_base(0))
+    }
+
     /// The register in which a function gets its return address, if there is one.
     pub(crate) fn link(&self) -> Option<u64> {
         None

@@ -1,0 +1,43 @@
+//! Replays a failed run to read the stacks of its senders. The other runs of a search, which no
+//! report explains, then don't pay for them.
+
+use std::io;
+use std::path::Path;
+
+use glomers_workbench::executor::{Executor, Job};
+use glomers_workbench::run::CheckedPlan;
+use glomers_workbench::verdict::Conclusion;
+use glomers_world::HAS_SUPERVISOR;
+use glomers_world::internal::record_stacks;
+
+use crate::store::run_directory::{files, stacks};
+
+/// Adds its stacks to the directory of a run under virtual time, if its report can use them. Call
+/// it after the run without faults.
+pub(super) fn add_stacks(
+    directory: &Path,
+    plan: &CheckedPlan,
+    conclusion: &Conclusion,
+    executor: &Executor<'_>,
+) -> io::Result<()> {
+    let names_requests = plan.has_test() && conclusion.trail.is_some();
+    if !HAS_SUPERVISOR || !names_requests || has_no_source_lines(directory) {
+        return Ok(());
+    }
+    let mut job = Job::new(plan);
+    let recorder = record_stacks(job.world());
+    match executor.run(job) {
+        // In any other run, the same numbers would be those of other records.
+        Ok(replay) if replay.conclusion.trace_hash == conclusion.trace_hash => {
+            stacks::write(directory, &recorder.take())
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Whether the same programs have shown no stack in the run without faults, as those of Java and
+/// Node.js do.
+fn has_no_source_lines(directory: &Path) -> bool {
+    let without_faults = directory.join(files::WITHOUT_FAULTS);
+    without_faults.exists() && !without_faults.join(files::STACKS).exists()
+}
