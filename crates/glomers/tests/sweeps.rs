@@ -137,7 +137,7 @@ fn a_shorter_example_replaces_the_first() {
 fn the_shard_of_a_cluster_stores_a_row_once() {
     let Some(sandbox) = bank("apologizes", "deposit", API) else { return };
     let line = "sweep bank.toml --strategy points --budget 1ns --shard 1/2 --out part";
-    sandbox.glomers(line).expect_code(2).expect_noted(&["Planned ", ": stored in store/"]);
+    sandbox.glomers(line).expect_code(2).expect_noted(&["Planned ", "Its run is stored in store/"]);
     let resumed = sandbox.glomers(format!("{line} --format json"));
     let rows = json(&resumed.expect_code(2).stdout)["rows"].as_array().map(Vec::len);
     assert_eq!(rows, Some(stored_runs(&sandbox)));

@@ -9,7 +9,7 @@ use crate::support::requirements::is_installed;
 use crate::support::{Sandbox, has_virtual_time, hostile, program};
 
 /// What a command writes to a terminal of 80 × 24.
-fn on_terminal(sandbox: &Sandbox, line: &str) -> String {
+pub(crate) fn on_terminal(sandbox: &Sandbox, line: &str) -> String {
     let size = Winsize { ws_row: 24, ws_col: 80, ws_xpixel: 0, ws_ypixel: 0 };
     let terminal = openpty(&size, None).expect("Linux has terminals");
     let mut command = sandbox.command(line);

@@ -5,20 +5,23 @@
 //! threads. A canceled run has no result, so a search can't mistake it for a verdict.
 //!
 //! - `job`: one plan, and what to record of its run;
-//! - `pool`: the threads.
+//! - `pool`: the threads;
+//! - `progress`: reports each run, and what it is for.
 
 pub(crate) mod job;
 pub(crate) mod pool;
+pub(crate) mod progress;
 
 use std::any::Any;
 use std::num::NonZero;
 use std::ops::ControlFlow;
 use std::{io, thread};
 
-use glomers_check::Mode;
+use glomers_check::{Mode, Validity};
 use glomers_world::bind_worker_thread;
 
 pub use self::job::{Finished, Job};
+use self::progress::Progress;
 use crate::plan::Plan;
 pub use crate::run::cancel::Cancel;
 use crate::run::cluster::Hosting;
@@ -79,12 +82,14 @@ pub struct Executor<'a> {
     parallel: Option<(&'a (dyn Nodes + Sync), NonZero<usize>)>,
     /// The number of the pool's thread that this executor is on.
     worker: Option<usize>,
+    progress: Progress,
 }
 
 impl<'a> Executor<'a> {
     /// Runs everything on the calling thread.
     pub fn new(nodes: &'a dyn Nodes, mode: Mode) -> Self {
-        Self { nodes, mode, cancel: Cancel::default(), parallel: None, worker: None }
+        let (cancel, progress) = (Cancel::default(), Progress::default());
+        Self { nodes, mode, cancel, parallel: None, worker: None, progress }
     }
 
     /// Uses up to `threads` threads, by default one per CPU, and never more than four per CPU. On
@@ -108,7 +113,8 @@ impl<'a> Executor<'a> {
 
     /// An executor for other nodes on the calling thread, with the same mode and cancellation.
     pub fn with_nodes<'b>(&self, nodes: &'b dyn Nodes) -> Executor<'b> {
-        Executor { worker: self.worker, ..Executor::new(nodes, self.mode).until(&self.cancel) }
+        let executor = Executor::new(nodes, self.mode).until(&self.cancel);
+        Executor { worker: self.worker, progress: self.progress.clone(), ..executor }
     }
 
     /// The token that cancels its runs.
@@ -134,7 +140,12 @@ impl<'a> Executor<'a> {
             // Programs share the CPU of their supervisor, so supervisors must not share one.
             bind_worker_thread(worker);
         }
-        job.run(self.mode, hosting, &self.cancel)
+
+        self.progress.begin_run();
+        let result = job.run(self.mode, hosting, &self.cancel);
+        let has_failed = |run: &Finished| run.conclusion.validity != Validity::Valid;
+        self.progress.end_run(result.as_ref().is_ok_and(has_failed));
+        result
     }
 
     /// Calls `work` for each item, in parallel if possible, and passes the results to `on_result`
@@ -159,12 +170,10 @@ impl<'a> Executor<'a> {
         let Some((nodes, threads)) = self.parallel else {
             return pool::sequential(&self.cancel, items, |item| work(item, self), on_result);
         };
-        let mode = self.mode;
+        let (mode, progress) = (self.mode, &self.progress);
         let work = |item, worker, cancel: &Cancel| {
-            work(
-                item,
-                &Executor { worker: Some(worker), ..Executor::new(nodes, mode).until(cancel) },
-            )
+            let executor = Executor::new(nodes, mode).until(cancel);
+            work(item, &Executor { worker: Some(worker), progress: progress.clone(), ..executor })
         };
         pool::parallel(threads, &self.cancel, items, work, on_result)
     }

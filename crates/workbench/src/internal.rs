@@ -1,10 +1,12 @@
 //! Items for the `glomers` program. Any version may change them.
 
+pub use crate::executor::progress::{Activity, Task, Watcher, watched};
+pub use crate::diagnosis::stall_frames::add_stall_frames;
 pub use crate::plan::cases::{CaseRequest, CaseResult, CaseVerdict, Ruling};
 pub use crate::plan::cluster_file::TEST;
 pub use crate::plan::cluster_file::accepted::Accepted;
 pub use crate::plan::cluster_file::case_placeholder::CasePlaceholder;
-pub use crate::plan::cluster_file::definition::{CASE, MIGRATE, STATE};
+pub use crate::plan::cluster_file::definition::{CASE, CHECK, MIGRATE, RUN, STATE};
 pub use crate::plan::cluster_file::parse::port_pair;
 pub use crate::plan::cluster_file::template::escape_placeholders;
 pub use crate::plan::cluster_file::variables::{
@@ -21,11 +23,12 @@ pub use crate::regressions::kept_fault::KeptFault;
 pub use crate::run::account::{Account, CommandTally};
 pub use crate::run::cluster::snapshots::StateLine;
 pub use crate::run::nemeses::script::length::fit_time_limit;
-pub use crate::run::replay::triggers::with_triggers;
+pub use crate::run::replay::triggers::{has_single_fault, with_triggers};
 pub use crate::run::servers::command::{TERMINATE, is_executable};
 pub use crate::run::servers::folders::VOLUMES;
 pub use crate::run::servers::inspection::{Build, build, variable_names};
 pub use crate::run::servers::preparation::prepare_for;
+pub use crate::run::servers::stacks::FailureStack;
 pub use crate::search::experiment::run_experiment_with;
 pub use crate::search::judge::{Run, judge_replay};
 pub use crate::search::service::baseline::{ProbeError, baseline};
@@ -78,6 +81,11 @@ pub fn kept_failure(run: &crate::verdict::Conclusion) -> Option<crate::verdict::
     crate::regressions::kept_failure(run)
 }
 
+/// What to call the finding of a test program's run, the best title first.
+pub fn finding_titles(run: &crate::verdict::Conclusion) -> Vec<String> {
+    crate::regressions::finding_titles(run)
+}
+
 /// The credentials that the messages of a task must not quote.
 pub fn secrets_of(task: &crate::run::servers::ServerCommand) -> &glomers_world::internal::Secrets {
     &task.secrets
@@ -91,6 +99,12 @@ pub fn predates_challenge_searches(plan: &crate::plan::Plan) -> bool {
 /// The [work](glomers_world::internal::work) that the programs of a run have done.
 pub fn work(run: &crate::verdict::Conclusion) -> u64 {
     run.facts.account.work
+}
+
+/// Whether a thread has stalled in a run.
+pub fn has_stalls(run: &crate::verdict::Conclusion) -> bool {
+    let stall = crate::run::nemeses::stall::DEFINITION.name;
+    run.facts.account.faults.iter().any(|fault| fault.name == stall)
 }
 
 /// The timeline of a run.

@@ -23,12 +23,13 @@ use glomers_world::Latency;
 pub use self::calibration::Calibration;
 use self::kept_fault::{KeptFault, Targets};
 use self::seed::{DATA, EFFECT, Outcome, Seed, without_accepted};
+use crate::executor::progress::Task;
 use crate::executor::{ExecuteError, Executor, Finished, Job};
 use crate::plan::Plan;
-use crate::plan::cases::CaseResult;
+use crate::plan::cases::{CaseResult, Effect};
 use crate::run::CheckedPlan;
 use crate::run::replay::{Replay, ReplayError};
-use crate::search::judge::{Policy, Run, judge};
+use crate::search::judge::{Baselines, Policy, Run, judge};
 use crate::search::service::baseline::ProbeError;
 use crate::search::service::profile::TestProfile;
 use crate::search::shorter::later_seeds;
@@ -109,7 +110,7 @@ impl Regression {
                 return Ok(RegressionResult::new(Validity::Unknown, reason));
             }
             Err(ProbeError::FailsWithoutFaults(plan)) => {
-                let seed = Seed::run(plan.into_plan(), &self.failure(), executor)?;
+                let seed = Seed::run(plan.into_plan(), &self.failure(), None, executor)?;
                 return Ok(RegressionResult::of_seed(seed));
             }
         };
@@ -133,9 +134,13 @@ impl Regression {
         profile: &TestProfile,
         executor: &Executor<'_>,
     ) -> Result<RegressionResult, ExecuteError> {
-        let Targets { plans, events, missing_case } = fault.targets(profile, executor)?;
+        let Targets { base, plans, events, missing_case } = fault.targets(profile, executor)?;
         let tried = plans.len();
-        let decisive = search_among(plans, &self.failure(), executor)?;
+        let tasks = (1..).zip(plans).map(|(number, (plan, location))| {
+            let label = Some(format!("fault {number} of {tried}"));
+            (Task { label, action: "injecting it".to_owned(), location: Some(location) }, plan)
+        });
+        let decisive = search_among(tasks, &self.failure(), Some(&Baselines::new(base)), executor)?;
         let remark = decisive.as_ref().and_then(|seed| seed.other_effect.clone());
         let result = decisive.map(RegressionResult::of_seed);
         let (validity, sentence) = match (result, missing_case) {
@@ -169,7 +174,15 @@ impl Regression {
             exact.is_other_failure = !failure.is_some_and(|failure| kept.recurs_in(&failure));
             return Ok(exact);
         }
-        let decisive = search_among(later_seeds(&origin, search.seeds), &kept, executor)?;
+        let tasks =
+            (1..).zip(later_seeds(&origin, search.seeds)).map(|(number, plan): (u64, _)| {
+                let label = Some(format!("attempt {number} of {}", search.seeds));
+                (
+                    Task { label, action: "searching for the failure".to_owned(), location: None },
+                    plan,
+                )
+            });
+        let decisive = search_among(tasks, &kept, None, executor)?;
         let decisive = decisive.filter(|seed| seed.outcome != Outcome::Valid);
         Ok(decisive.map_or(exact, RegressionResult::of_seed))
     }
@@ -273,12 +286,15 @@ impl Regression {
 
 /// Runs plans until one has the kept failure, and returns the run with the gravest outcome.
 fn search_among(
-    plans: impl IntoIterator<Item = Plan>,
+    plans: impl IntoIterator<Item = (Task, Plan)>,
     kept: &Failure,
+    baselines: Option<&Baselines>,
     executor: &Executor<'_>,
 ) -> Result<Option<Seed>, ExecuteError> {
     let mut decisive: Option<Seed> = None;
-    let run = |plan, executor: &Executor<'_>| Seed::run(plan, kept, executor);
+    let run = |(task, plan), executor: &Executor<'_>| {
+        Seed::run(plan, kept, baselines, &executor.for_task(task))
+    };
     executor.for_each(plans, run, |seed| {
         let is_found = seed.outcome == Outcome::SameFailure;
         let rank = |seed: &Seed| (seed.outcome, seed.other_effect.is_none());
@@ -358,15 +374,39 @@ pub fn fails(conclusion: &Conclusion) -> bool {
 /// An effect on data that needs review counts as a failure, since keeping it declares it a bug. Its
 /// tables and fields tell it from the other effects of the same fault.
 pub(crate) fn kept_failure(run: &Conclusion) -> Option<Failure> {
-    let test = &run.facts.account.test;
-    let results = test.failures().map(|failure| &failure.result).chain(&test.unseen);
-    let effect = results.filter(|result| result.counts()).find_map(CaseResult::effect);
+    let effect = counted_results(run).find_map(CaseResult::effect);
     let failure = run.failure.clone().or_else(|| effect.map(|_| Failure::of(&[EFFECT])))?;
     let Some(effect) = effect.filter(|effect| !effect.differences.is_empty()) else {
         return Some(failure);
     };
     let data = effect.names().map(|name| format!("{DATA}{name}"));
     Some(Failure::from(Vec::from_iter(failure.signs().iter().cloned().chain(data))))
+}
+
+/// What to call the finding of a test program's run, the best title first: its effect on the data,
+/// its case, and its message. They are untrusted text.
+pub(crate) fn finding_titles(run: &Conclusion) -> Vec<String> {
+    let mut results = Vec::from_iter(counted_results(run));
+    results.sort_by_key(|result| result.reason.verdict());
+
+    let effects = results.iter().filter_map(|result| result.effect());
+    let mut titles = Vec::from_iter(effects.map(Effect::headline));
+    for result in results {
+        if result.is_named() {
+            // The path of its file would leave no room for the name of the case.
+            let name = result.case.rsplit("::").next().unwrap_or_default();
+            titles.push(name.to_owned());
+        }
+        titles.push(result.message.clone());
+    }
+    titles
+}
+
+/// The failed cases and the effects on data that are wrong or need review.
+fn counted_results(run: &Conclusion) -> impl Iterator<Item = &CaseResult> {
+    let test = &run.facts.account.test;
+    let results = test.failures().map(|failure| &failure.result).chain(&test.unseen);
+    results.filter(|result| result.counts())
 }
 
 /// Whether a run is valid, or served all its operations but is too short for the checker.

@@ -1,6 +1,9 @@
+use std::sync::{Arc, Mutex};
+
 use glomers_check::{Operation, OperationKind, Validity, Value};
 use glomers_node::Router;
 
+use super::progress::{Activity, Task, Watcher, watched};
 use super::*;
 use crate::run::CheckedPlan;
 
@@ -52,4 +55,36 @@ fn the_number_of_threads_is_limited_by_the_cpus() {
     };
     let cpus = thread::available_parallelism().unwrap().get();
     assert_eq!([1, 3, usize::MAX].map(threads), [None, Some(3), Some(4 * cpus)]);
+}
+
+/// The action of each run's task, the run's number, and whether it follows a failure.
+#[derive(Default)]
+struct Log(Mutex<Vec<(String, u64, bool)>>);
+
+impl Watcher for Log {
+    fn run_begins(&self, activity: Option<Activity<'_>>) {
+        let Activity { task, run, follows_failure } = activity.expect("each run has a task");
+        self.0.lock().unwrap().push((task.action.clone(), run, follows_failure));
+    }
+
+    fn run_ends(&self) {}
+}
+
+#[test]
+fn a_watcher_sees_the_runs_of_each_task_on_any_thread() {
+    let plan = CheckedPlan::new(Plan::new("echo", 1)).unwrap();
+    let log = Arc::new(Log::default());
+    let executor = Executor::parallel(&silent_nodes, Mode::Strict, NonZero::new(2));
+    let run_twice = |action: &str, executor: &Executor<'_>| {
+        let task = Task { label: None, action: action.to_owned(), location: None };
+        let executor = executor.for_task(task);
+        executor.run(Job::new(&plan))?;
+        executor.with_nodes(&silent_nodes).run(Job::new(&plan)).map(drop)
+    };
+    watched(executor, log.clone()).for_each(["a", "b"], run_twice, ControlFlow::Continue).unwrap();
+
+    let mut runs = log.0.lock().unwrap().clone();
+    runs.sort();
+    let expected = [("a", 1, false), ("a", 2, true), ("b", 1, false), ("b", 2, true)];
+    assert_eq!(runs, expected.map(|(action, run, failed)| (action.to_owned(), run, failed)));
 }

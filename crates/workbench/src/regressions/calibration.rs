@@ -73,8 +73,9 @@ impl Calibration {
             spent: Duration::ZERO,
             seed_length: Duration::ZERO,
         };
-        if KeptFault::of(replay).is_some() {
-            let search = Search { seeds: 1, failure: failure.signs().to_vec() };
+        if let Some(fault) = KeptFault::of(replay) {
+            let occurrences = fault.count_occurrences(executor)?;
+            let search = Search { seeds: 1, failure: failure.signs().to_vec(), occurrences };
             return Ok(Self {
                 replay: this.replay.with_search(Some(search)),
                 tried: 1,
@@ -82,7 +83,7 @@ impl Calibration {
                 ..this
             });
         }
-        let run = |plan, executor: &Executor<'_>| Seed::run(plan, failure, executor);
+        let run = |plan, executor: &Executor<'_>| Seed::run(plan, failure, None, executor);
         let mut origin = replay.origin();
         if origin.is_none() {
             executor.for_each(derived_tests(replay, max_seeds), run, |seed| {
@@ -109,7 +110,7 @@ impl Calibration {
             })?;
             if this.hits > 0 && !is_given_up(&this) {
                 let seeds = seeds_needed(this.hits, this.tried).min(max_seeds);
-                let search = Search { seeds, failure: failure.signs().to_vec() };
+                let search = Search { seeds, failure: failure.signs().to_vec(), occurrences: None };
                 this.replay = this.replay.with_origin(Some(test)).with_search(Some(search));
                 break;
             }

@@ -2,13 +2,17 @@
 //!
 //! The time and the count of a request change with almost any edit of a service. So the test keeps
 //! only the case, the kind of fault and the two roles, and finds their requests again.
+//!
+//! Each request costs several runs. If the kept one occurs as often as it did, its count still
+//! selects it, and the test skips the requests that only repeat an earlier one.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
 
+use crate::executor::progress::location;
 use crate::executor::{ExecuteError, Executor};
 use crate::plan::cluster_file::TEST;
 use crate::plan::service::{PointKind, role};
@@ -19,8 +23,10 @@ use crate::run::CheckedPlan;
 use crate::run::account::Account;
 use crate::run::nemeses::script::{self, Start, Statement, Trigger, TriggerEvent};
 use crate::run::replay::Replay;
-use crate::run::requests::{Entry, Selector};
+use crate::run::replay::triggers::common_trigger;
+use crate::run::requests::{Entry, Exchange, Selector, StatementDigest};
 use crate::search::judge::Run;
+use crate::search::service::baseline::ProbeError;
 use crate::search::service::profile::{TestProfile, expectations};
 
 /// How many occurrences of each request get the fault, if it begins with the kept words, and if
@@ -37,16 +43,42 @@ pub struct KeptFault {
     /// The statements that wait for the trigger, and those that don't.
     aimed: Vec<Statement>,
     timed: Vec<Statement>,
+    /// What [`Self::count_occurrences`] returned when the test was kept.
+    occurrences: Option<u64>,
 }
 
 /// The runs that test a kept fault on the present code.
 pub(super) struct Targets {
-    /// The likeliest comes first.
-    pub(super) plans: Vec<Plan>,
+    /// The plan that all others are derived from.
+    pub(super) base: Plan,
+    /// Each plan with the location of its fault. The likeliest comes first.
+    pub(super) plans: Vec<(Plan, String)>,
     /// How many events there are, including those without a plan.
     pub(super) events: usize,
     /// The kept case, if the suite no longer has it. The plans then cover all cases.
     pub(super) missing_case: Option<String>,
+}
+
+/// The present code, without the fault.
+struct Observation {
+    plan: Plan,
+    account: Account,
+    /// As in [`Targets`].
+    missing_case: Option<String>,
+}
+
+/// What the traffic shows of the code that has sent a request. Requests with equal situations are
+/// iterations of one loop.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Situation<'a> {
+    hosts: [&'a NodeId; 2],
+    name: &'a str,
+    statement: Option<StatementDigest>,
+    /// The names of the sender's previous and next requests, and of the last one that it received.
+    neighbors: [Option<&'a str>; 3],
+    /// If it has the kept words, the hashes of its values, and of those that its sender received.
+    /// The test may check only one of several accounts.
+    values: Option<(u64, Option<u64>)>,
 }
 
 impl KeptFault {
@@ -58,14 +90,11 @@ impl KeptFault {
         let statements = script::of_plan(&plan).ok()?.into_iter();
         let (timed, aimed): (Vec<_>, Vec<_>) =
             statements.partition(|statement| matches!(statement.start, Start::At(_)));
-        let Start::When { trigger, .. } = aimed.first()?.start.clone() else { return None };
         // A run of the probe has faults at several requests.
-        let is_single = aimed.iter().all(|statement| match &statement.start {
-            Start::When { trigger: own, .. } => *own == trigger,
-            Start::At(_) => false,
-        });
+        let trigger = common_trigger(&aimed)?.clone();
         let plan = Plan { revision: Plan::REVISION, ..plan };
-        is_single.then(|| Self { hosts: plan.hosts(), plan, trigger, aimed, timed })
+        let occurrences = replay.search().and_then(|search| search.occurrences);
+        Some(Self { hosts: plan.hosts(), plan, trigger, aimed, timed, occurrences })
     }
 
     pub(super) fn plan(&self) -> &Plan {
@@ -78,6 +107,38 @@ impl KeptFault {
         profile: &TestProfile,
         executor: &Executor<'_>,
     ) -> Result<Targets, ExecuteError> {
+        let Observation { plan, account, missing_case } = self.observe(profile, executor)?;
+        let events = self.events(&plan, &account);
+
+        let mut plans = Vec::new();
+        for index in self.choose(&events, &account) {
+            let Entry { kind, src, dest, .. } = &account.requests[index];
+            if let Some(aimed) = self.aimed_at(&plan, &account.requests[..=index]) {
+                plans.push((aimed, location(*kind, src, dest)));
+            }
+        }
+        Ok(Targets { base: plan, plans, events: events.len(), missing_case })
+    }
+
+    /// How many events its trigger counts without the fault. `None` if the test fails even then.
+    pub(super) fn count_occurrences(
+        &self,
+        executor: &Executor<'_>,
+    ) -> Result<Option<u64>, ExecuteError> {
+        let profile = match TestProfile::learn(&self.plan, executor) {
+            Ok(profile) => profile,
+            Err(ProbeError::Execute(error)) => return Err(error),
+            Err(ProbeError::State(_) | ProbeError::FailsWithoutFaults(_)) => return Ok(None),
+        };
+        let entries = self.observe(&profile, executor)?.account.requests;
+        Ok(Some(entries.iter().filter(|entry| counts(&self.trigger, entry)).count() as u64))
+    }
+
+    fn observe(
+        &self,
+        profile: &TestProfile,
+        executor: &Executor<'_>,
+    ) -> Result<Observation, ExecuteError> {
         let mut plan = profile.applied_to(self.plan.clone());
         if self.trigger.with_retries && self.trigger.node.as_str() == TEST {
             plan.test_rules.habits.is_fragile = true;
@@ -91,11 +152,7 @@ impl KeptFault {
         if self.timed.is_empty() {
             plan.test_rules.habits.add(&expectations(&run.facts.account));
         }
-        let account = &run.facts.account;
-        let events = self.events(&plan, account);
-        let aim = |index: usize| self.aimed_at(&plan, &account.requests[..=index]);
-        let plans = self.choose(&events, &account.requests).into_iter().filter_map(aim).collect();
-        Ok(Targets { plans, events: events.len(), missing_case })
+        Ok(Observation { plan, account: run.facts.account, missing_case })
     }
 
     fn case(&self) -> Option<&String> {
@@ -134,20 +191,60 @@ impl KeptFault {
     }
 
     /// The event that the kept trigger selects, then others with its words, and then the rest.
-    fn choose(&self, events: &[usize], entries: &[Entry]) -> Vec<usize> {
+    fn choose(&self, events: &[usize], account: &Account) -> Vec<usize> {
+        let entries = &account.requests;
+        let counted = (0..entries.len()).filter(|&index| counts(&self.trigger, &entries[index]));
+        let counted = Vec::from_iter(counted);
+        let original = counted.get(self.trigger.count.saturating_sub(1) as usize).copied();
+        let original = original.filter(|index| events.contains(index));
+
+        // Once the count has changed, the bug may be at any one of several equal requests.
+        let mut candidates = events.to_vec();
+        let is_in_place = self.occurrences == Some(counted.len() as u64);
+        if let Some(original) = original.filter(|_| is_in_place) {
+            let situation = |index: usize| self.situation(&entries[index], &account.exchanges);
+            let mut seen = BTreeSet::from_iter(situation(original));
+            candidates.retain(|&index| situation(index).is_none_or(|new| seen.insert(new)));
+        }
+
         let mut by_name = BTreeMap::<_, Vec<usize>>::new();
-        for &index in events {
+        for index in candidates {
             let is_other = !self.has_kept_words(&entries[index]);
             by_name.entry((is_other, &entries[index].name)).or_default().push(index);
         }
-        let mut counted = (0..entries.len()).filter(|&it| counts(&self.trigger, &entries[it]));
-        let original = counted.nth(self.trigger.count.saturating_sub(1) as usize);
-        let others = by_name.into_iter().flat_map(|((is_other, _), indices)| {
+        let mut chosen = Vec::from_iter(original);
+        for ((is_other, _), indices) in by_name {
             let limit = if is_other { MAX_OTHER_OCCURRENCES } else { MAX_KEPT_OCCURRENCES };
-            let step = indices.len().div_ceil(limit);
-            indices.into_iter().step_by(step).filter(|index| Some(*index) != original)
-        });
-        original.filter(|index| events.contains(index)).into_iter().chain(others).collect()
+            let sample = indices.iter().copied().step_by(indices.len().div_ceil(limit));
+            chosen.extend(sample.filter(|index| Some(*index) != original));
+        }
+        chosen
+    }
+
+    /// That of a request, or of the request that a reply answers. `None` for a sync or a datagram.
+    fn situation<'a>(&self, entry: &Entry, exchanges: &'a [Exchange]) -> Option<Situation<'a>> {
+        if entry.kind != PointKind::Request {
+            return None;
+        }
+        let is_own = |Exchange { request, .. }: &Exchange| {
+            request.exchange_key() == entry.exchange_key()
+                && request.content == entry.content
+                && request.at <= entry.at
+        };
+        let index = exchanges.iter().rposition(is_own)?;
+        let (earlier, later) = (&exchanges[..index], &exchanges[index + 1..]);
+        let Exchange { request, digest, .. } = &exchanges[index];
+
+        let previous = earlier.iter().rfind(|other| other.request.src == request.src);
+        let next = later.iter().find(|other| other.request.src == request.src);
+        let received = earlier.iter().rfind(|other| other.request.dest == request.src);
+        Some(Situation {
+            hosts: [&request.src, &request.dest],
+            name: &request.name,
+            statement: request.content.statement,
+            neighbors: [previous, next, received].map(|other| Some(other?.request.name.as_str())),
+            values: self.has_kept_words(entry).then_some((*digest, received.map(|it| it.digest))),
+        })
     }
 
     fn has_kept_words(&self, entry: &Entry) -> bool {

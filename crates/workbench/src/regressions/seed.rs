@@ -9,7 +9,7 @@ use crate::plan::Plan;
 use crate::plan::cases::CaseVerdict;
 use crate::plan::cluster_file::accepted::{Accepted, Tracing};
 use crate::run::CheckedPlan;
-use crate::search::judge::{Run, judge_plan};
+use crate::search::judge::{Baselines, Run, judge_plan};
 use crate::search::sweep::{SeedResult, Verdict};
 use crate::verdict::Failure;
 
@@ -78,9 +78,10 @@ impl Seed {
     pub(super) fn run(
         plan: Plan,
         kept: &Failure,
+        baselines: Option<&Baselines>,
         executor: &Executor<'_>,
     ) -> Result<Self, ExecuteError> {
-        let (seed, judged) = (plan.seed, judge_plan(plan, executor)?);
+        let (seed, judged) = (plan.seed, judge_plan(plan, baselines, executor)?);
         // A kept test does not record who chose its load.
         let result = without_accepted(SeedResult::of(seed, &judged, false), &judged.run().plan);
         let Run { plan, conclusion: run, .. } = judged.into_run();

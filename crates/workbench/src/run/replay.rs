@@ -27,7 +27,7 @@
 //! search, which runs the origin with that many further seeds. The architecture is that of the
 //! machine on which the nodes ran as programs; on another one, the run may differ.
 
-mod story;
+mod released;
 pub(crate) mod triggers;
 
 use std::collections::BTreeMap;
@@ -40,8 +40,9 @@ use glomers_check::{Operation, Process};
 use glomers_world::internal::stalls::Stalling;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-pub use story::story;
 
+#[doc(hidden)]
+pub use self::released::story;
 use super::nemeses::adversary::pin_tactic;
 use super::nemeses::{ADVERSARY, script, stalling};
 use super::{CheckedPlan, PlanError, registry};
@@ -71,6 +72,9 @@ pub(crate) struct Search {
     pub(crate) seeds: u64,
     /// The kinds of the kept failure.
     pub(crate) failure: Vec<String>,
+    /// For a fault that is aimed at a request, how often that request occurred without the fault.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) occurrences: Option<u64>,
 }
 
 /// Why a text is not a valid replay.

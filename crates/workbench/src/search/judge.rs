@@ -111,9 +111,13 @@ pub(crate) fn judge_with<T>(
 }
 
 /// Runs a plan, and judges it by its own policy.
-pub(crate) fn judge_plan(plan: Plan, executor: &Executor<'_>) -> Result<Judged<()>, ExecuteError> {
+pub(crate) fn judge_plan(
+    plan: Plan,
+    baselines: Option<&Baselines>,
+    executor: &Executor<'_>,
+) -> Result<Judged<()>, ExecuteError> {
     let (policy, execute) = (Policy::of(&plan), |plan| Run::execute(plan, executor));
-    judge(execute(CheckedPlan::new(plan)?)?, policy, &execute)
+    judge_with(execute(CheckedPlan::new(plan)?)?, policy, baselines, &execute)
 }
 
 /// The verdict on the replay of a seed. Any other run keeps the verdict that it has.

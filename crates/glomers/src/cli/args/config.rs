@@ -123,7 +123,10 @@ pub(super) fn read(
         }
         let shown = shown.display();
         if sources.has_any_from(Source::File) || file.project.is_none() {
-            sources.notes.push(format!("Using options from {shown}, profile {profile}"));
+            sources.notes.push(match profile {
+                DEFAULT => format!("Using options from {shown}"),
+                _ => format!("Using options from {shown}, profile {profile}"),
+            });
         }
         let added = file.project.map(|project| project.add_to(sources)).unwrap_or_default();
         if !added.is_empty() {

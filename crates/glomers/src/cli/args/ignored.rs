@@ -9,7 +9,7 @@ use super::sources::{Sources, name_of, warn};
 const REMOTE: &str = "no-ssh ssh-private-key= strict-host-key-checking username= password= \
     leave-db-running logging-json";
 /// Options of `glomers test` that concern a single run.
-const SINGLE_RUN: &str = "report history-limit= virtual check-determinism verbose log-stderr \
+const SINGLE_RUN: &str = "report history-limit= virtual check-determinism log-stderr \
     log-net-send log-net-recv test-count=";
 
 /// Options of Maelstrom's `demo` that each demonstration chooses for itself.
@@ -23,7 +23,7 @@ const IGNORED: [(&str, &[&str]); 5] = [
     ("test", &[REMOTE]),
     ("sweep", &[SINGLE_RUN, REMOTE]),
     ("logs", &["follow"]),
-    ("diff", &[SINGLE_RUN, "seed= bin= quiet store= profile= no-config", REMOTE]),
+    ("diff", &[SINGLE_RUN, "verbose seed= bin= quiet store= profile= no-config", REMOTE]),
 ];
 
 /// Marks the options, which are hidden, so the heading itself is never shown.

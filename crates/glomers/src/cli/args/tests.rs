@@ -85,7 +85,7 @@ fn bare_words_set_the_corresponding_options() {
         ("test --bin ./node", "test --bin ./node"),
         ("sweep --exhaustive 4 echo ./node", "sweep -w echo --bin ./node --exhaustive=4"),
         ("sweep --exhaustive echo ./node", "sweep -w echo --bin ./node --exhaustive=20"),
-        ("sweep echo ./node --seed 9 -v", "sweep -w echo --bin ./node --seed 9"),
+        ("sweep echo ./node --seed 9 --report", "sweep -w echo --bin ./node --seed 9"),
         ("sweep shop.toml -x -j2", "sweep --stop-at-first --jobs 2 --cluster shop.toml"),
         ("list", "store list"),
         ("challenges 1", "challenge 1"),

@@ -7,13 +7,13 @@ use std::{fs, io};
 use clap::Args;
 use glomers_check::Mode;
 use glomers_protocol::text::{count, escape_lines};
-use glomers_workbench::executor::Finished;
-use glomers_workbench::internal::{KeptFault, kept_failure};
+use glomers_workbench::executor::{ExecuteError, Executor, Finished};
+use glomers_workbench::internal::{KeptFault, finding_titles, kept_failure};
 use glomers_workbench::plan::span::Span;
 use glomers_workbench::regressions::{self, Calibration, FOLDER, fails};
 use glomers_workbench::run::replay::Replay;
 use glomers_workbench::search::shrink::Size;
-use glomers_workbench::verdict::Failure;
+use glomers_workbench::verdict::{Conclusion, Failure};
 
 use super::recorded::{RecordedArguments, not_reproduced, reproduce};
 use crate::cli::args::Sources;
@@ -21,8 +21,8 @@ use crate::cli::cluster;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::settings::Settings;
-use crate::cli::terminal::bar::Bar;
 use crate::cli::terminal::output;
+use crate::cli::terminal::search::RunProgress;
 use crate::execution::TestError;
 use crate::platform::atomic_file;
 use crate::platform::clock::Stopwatch;
@@ -65,17 +65,15 @@ impl KeepArguments {
         }
         let folder = folder_of(self.out.as_deref());
         fs::create_dir_all(folder).map_err(|error| unwritable(folder, error))?;
-        let (bar, stopwatch) = (Bar::new("keep", None, ""), Stopwatch::start());
-        let progress = &mut |Calibration { hits, tried, .. }: &Calibration| {
-            bar.show(0, format!("measuring the search: {hits} of {tried} seeds fail"));
-        };
+        let stopwatch = Stopwatch::start();
         // A run that was aborted without a verdict has no failure to search for.
         let failure = kept_failure(&conclusion);
         let max_seeds = failure.as_ref().map_or(0, |_| self.max_seeds);
         let failure = failure.unwrap_or_default();
-        let calibration = Calibration::measure(&replay, &failure, max_seeds, &executor, progress)?;
-        drop(bar);
+        let calibration = calibrate(&replay, &failure, max_seeds, &executor)?;
         let search = describe_search(&calibration, stopwatch.elapsed());
+        let (name, is_service) =
+            (name_of(&replay, &conclusion, &failure), replay.plan().has_test());
         let replay =
             calibration.replay.with_architecture(settings.program.architecture(replay.plan()));
         let (replay, option) = match &replay.plan().cluster {
@@ -92,13 +90,14 @@ impl KeepArguments {
             .find(|kept| kept.replay == replay);
         let (path, verb) = match known {
             Some(kept) => (kept.path, "is already saved as"),
-            None => (self.out.unwrap_or_else(|| free_path(&replay, &failure)), "is now saved as"),
+            None => (self.out.unwrap_or_else(|| free_path(&name)), "is now saved as"),
         };
         // A known test gets the search that was just measured.
         atomic_file::write(&path, &text).map_err(|error| unwritable(&path, error))?;
         let size = Size::of(&replay);
+        let extent = if is_service { String::new() } else { format!(" ({size})") };
         output::print(&format!(
-            "This run {verb} the regression test {} ({size}).\nThe test fails until the bug is \
+            "This run {verb} the regression test {}{extent}.\nThe test fails until the bug is \
              fixed: {}\n\n{search}\n{}",
             shell::path(&path),
             escape_lines(&conclusion.sentence),
@@ -117,20 +116,45 @@ impl KeepArguments {
     }
 }
 
+/// [`Calibration::measure`], with a status line.
+fn calibrate(
+    replay: &Replay,
+    failure: &Failure,
+    max_seeds: u64,
+    executor: &Executor<'_>,
+) -> Result<Calibration, ExecuteError> {
+    let status = RunProgress::of_stage("keep", "preparing the regression test");
+    let executor = status.watch(executor.clone());
+    Calibration::measure(replay, failure, max_seeds, &executor, &mut |calibration| {
+        let tried = count(calibration.tried, unit(replay));
+        status
+            .describe_stage(&format!("measuring the search: {} of {tried} fail", calibration.hits));
+    })
+}
+
+/// What the output calls one seed of a test's search.
+fn unit(replay: &Replay) -> &'static str {
+    if replay.plan().has_test() { "attempt" } else { "seed" }
+}
+
 /// Says how reliable the test is, and what it costs. `elapsed` is the time of the calibration.
 fn describe_search(calibration: &Calibration, elapsed: Duration) -> String {
     let Calibration { replay, tried, hits, other_failure, time_limit, .. } = calibration;
     if let Some(fault) = KeptFault::of(replay) {
         return escape_lines(&format!(
-            "The test finds the {fault} again, and tries its fault there, so it still applies \
-             after the code has changed.\n"
+            "The regression test repeats the fault at the {fault}, one per run, so it keeps \
+             working after you edit the code.\n"
         ));
     }
+    let unit = unit(replay);
     let advice = "Raise --max-seeds, or keep a run of a test that fails more often.";
     if *hits == 0 {
         let reason = match tried {
             0 => String::new(),
-            _ => format!(", because the failure did not occur in {}", count(*tried, "other seed")),
+            _ => format!(
+                ", because the failure did not occur in {}",
+                count(*tried, &format!("other {unit}"))
+            ),
         };
         return format!(
             "warning: this test is not reliable. It is only an exact replay{reason}. Any change \
@@ -142,10 +166,10 @@ fn describe_search(calibration: &Calibration, elapsed: Duration) -> String {
         "After the exact replay, the test searches {} of {} each, which takes about {} s. The \
          failure occurred in {hits} of {}, so after a change of timing the search finds it with \
          an estimated probability of {percent}%.\n",
-        count(replay.search_seeds(), "seed"),
+        count(replay.search_seeds(), unit),
         Span(*time_limit),
         calibration.cost(elapsed).as_secs() + 1,
-        count(*tried, "seed"),
+        count(*tried, unit),
     );
     if percent < RELIABLE_PERCENT {
         text += &format!("warning: this test is not reliable. {advice}\n");
@@ -169,18 +193,31 @@ fn unwritable(path: &Path, error: io::Error) -> CliError {
     CliError::Test(TestError::Store(StoreError::new("write", path, error)))
 }
 
-/// A file that does not exist yet, named after the workload and the kind of the failure.
-fn free_path(replay: &Replay, failure: &Failure) -> PathBuf {
-    let kind = failure.short_kinds().next().unwrap_or("failure");
-    let name = name(&format!("{} {kind}", replay.plan().workload));
+/// The name of a test: the finding of a service, or else the workload and the kind of the failure.
+fn name_of(replay: &Replay, run: &Conclusion, failure: &Failure) -> String {
+    let (plan, kind) = (replay.plan(), failure.short_kinds().next().unwrap_or("failure"));
+    let mut titles = finding_titles(run);
+    titles.push(if plan.has_test() {
+        kind.to_owned()
+    } else {
+        format!("{} {kind}", plan.workload)
+    });
+
+    // A title in another script leaves no name.
+    let mut names = titles.iter().map(|title| name(title));
+    names.find(|name| !name.is_empty()).unwrap_or_else(|| "failure".to_owned())
+}
+
+/// A file with this name that does not exist yet.
+fn free_path(name: &str) -> PathBuf {
     let numbered = (2..).map(|number| format!("{name}-{number}"));
-    let mut paths = std::iter::once(name.clone())
+    let mut paths = std::iter::once(name.to_owned())
         .chain(numbered)
         .map(|name| Path::new(FOLDER).join(format!("{name}.txt")));
     paths.find(|path| !path.exists()).expect("there are more numbers than files")
 }
 
-/// Turns words into a file name.
+/// Turns untrusted words into a file name.
 fn name(words: &str) -> String {
     const MAX_CHARS: usize = 60;
     let is_kept = |next: char| next.is_ascii_alphanumeric();
@@ -189,7 +226,8 @@ fn name(words: &str) -> String {
         .filter(|word| !word.is_empty())
         .map(str::to_ascii_lowercase)
         .collect();
-    words.join("-").chars().take(MAX_CHARS).collect()
+    let name: String = words.join("-").chars().take(MAX_CHARS).collect();
+    name.trim_end_matches('-').to_owned()
 }
 
 /// Explains how to run the regression tests in a folder: with the project's own test command, or
@@ -280,6 +318,9 @@ mod tests {
             name("lin-kv assertion: n1's \"log\" grows!"),
             "lin-kv-assertion-n1-s-log-grows"
         );
-        assert_eq!(name(&"word ".repeat(50)).len(), 60);
+        assert_eq!(name("POST /deposits takes effect twice"), "post-deposits-takes-effect-twice");
+        assert_eq!(name("../../-x\n\u{1b}[2J.txt"), "x-2j-txt");
+        assert_eq!(name(&"word ".repeat(50)), ["word"; 12].join("-"));
+        assert_eq!(name(&"w".repeat(99)).len(), 60);
     }
 }

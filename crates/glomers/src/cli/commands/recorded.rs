@@ -15,7 +15,7 @@ use glomers_workbench::internal::{judge_replay, with_triggers};
 use glomers_workbench::plan::{ClusterFile, FaultScript};
 use glomers_workbench::regressions::fails;
 use glomers_workbench::run::nemeses::script;
-use glomers_workbench::run::replay::{Replay, story};
+use glomers_workbench::run::replay::Replay;
 use glomers_workbench::run::{CheckedPlan, PlanError};
 use glomers_workbench::verdict::Conclusion;
 
@@ -24,9 +24,10 @@ use crate::cli::args::program::{self, NodeArguments};
 use crate::cli::args::{ModeArgument, Sources};
 use crate::cli::error::CliError;
 use crate::cli::settings::Settings;
-use crate::cli::terminal::bar::Bar;
 use crate::cli::terminal::output;
+use crate::cli::terminal::search::RunProgress;
 use crate::cli::{bundled, cluster};
+use crate::execution::{Report, seeds};
 use crate::platform::system;
 use crate::store::project::relocation::{Relocation, is_lost};
 use crate::store::run_directory::journal::Journal;
@@ -226,12 +227,12 @@ pub(crate) fn reproduce(
     command: &str,
     executor: &Executor<'_>,
 ) -> Result<(Replay, Finished), ExecuteError> {
-    let bar = Bar::new(command, Some(SEEDS), "replaying: {pos} of {len} seeds tried");
+    let executor =
+        &RunProgress::of_stage(command, "reproducing the failure").watch(executor.clone());
     let attempt = |offset: u64, executor: &Executor<'_>| {
         let replay = recorded.with_seed(recorded.plan().seed.wrapping_add(offset));
         let mut run = executor.run(Job::new(replay.checked()).with_history())?;
         run.conclusion = judge_replay(replay.checked(), run.conclusion, executor)?;
-        bar.advance();
         Ok((replay, run))
     };
     let mut result = attempt(0, executor)?;
@@ -245,6 +246,21 @@ pub(crate) fn reproduce(
         })?;
     }
     Ok(result)
+}
+
+/// Like [`Settings::record`], but shows each control run that the verdict on a service needs.
+pub(super) fn record_with_progress(
+    plan: &CheckedPlan,
+    command: &str,
+    settings: &Settings,
+) -> Result<Report, CliError> {
+    if !plan.has_test() {
+        return settings.record(plan);
+    }
+    let executor =
+        RunProgress::of_stage(command, "recording the run").watch(settings.executor(None));
+    let run = seeds::run_one(&executor, &settings.program, plan)?.judged(&executor)?;
+    Ok(run.store(&settings.request(plan))?)
 }
 
 /// Explains that the failure could not be reproduced.
@@ -286,12 +302,6 @@ pub(super) fn of_directory(path: &Path, run: &RunFile) -> Result<Replay, CliErro
         }
         error => cannot_replay(path, error),
     })
-}
-
-/// Prints a short run as a list of steps.
-pub(super) fn print_steps(replay: &Replay, history: &[Operation]) -> Result<(), CliError> {
-    let text = escape_lines(&story(replay.plan(), history));
-    Ok(output::print(&format!("{text}\n"))?)
 }
 
 pub(crate) fn open_journal(directory: &Path) -> Result<Journal, CliError> {

@@ -11,14 +11,14 @@ use glomers_workbench::plan::{ClusterFile, Date};
 use glomers_workbench::regressions::{self, FOLDER, Regression, RegressionResult};
 use glomers_workbench::verdict::Tally;
 
-use super::recorded::{RecordedArguments, cannot_replay, reason_to_differ};
+use super::recorded::{RecordedArguments, cannot_replay, reason_to_differ, record_with_progress};
 use crate::cli::args::Sources;
 use crate::cli::cluster;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::settings::Settings;
-use crate::cli::terminal::bar::Bar;
-use crate::cli::terminal::verdict::Format;
+use crate::cli::terminal::search::{RunProgress, Totals};
+use crate::cli::terminal::verdict::next::Origin;
 use crate::cli::terminal::{output, verdict};
 use crate::store::run_directory::files;
 use crate::text::shell;
@@ -65,17 +65,18 @@ pub(super) fn run_all(
     warn_if_different(&kept, &settings);
     let executor = settings.executor(None);
     let (mut lines, mut failing, mut tally) = (String::new(), Vec::new(), Tally::default());
-    let bar = Bar::new("replay", Some(kept.len() as u64), "{pos} of {len} regression tests");
-    for regression in &kept {
-        let result = regression.run(&executor)?;
-        bar.advance();
+    let progress = RunProgress::new("replay", Some(kept.len() as u64), false);
+    for (done, regression) in (0..).zip(&kept) {
+        progress.begin_stage(&format!("regression test {} of {}", done + 1, kept.len()));
+        progress.update(Totals { done, ..Totals::default() });
+        let result = regression.run(&progress.watch(executor.clone()))?;
         tally.add(result.validity);
         lines += &describe(regression, &result);
         if result.validity == Validity::Invalid {
             failing.push((regression, regression.plan_of(&result)));
         }
     }
-    drop(bar);
+    drop(progress);
     output::print(&lines)?;
     if let Some(test) = kept
         .iter()
@@ -87,19 +88,16 @@ pub(super) fn run_all(
             shell::own(&format!("keep {}", shell::path(&test.path)))
         ));
     }
-    for (Regression { path, replay }, plan) in failing.iter().take(MAX_STORED) {
+    failing.truncate(MAX_STORED);
+    for (number, (Regression { path, replay }, plan)) in (1..).zip(&failing) {
         output::print(&format!("\n{}\n", shell::path(path)))?;
         let program = replay.plan().cluster.as_ref().map(cluster::as_program);
         let program = program.unwrap_or_else(|| settings.program.clone());
         let settings = Settings { program, ..settings.clone() };
-        let mut report = settings.record(plan)?;
+        let report = record_with_progress(plan, "replay", &settings)?;
         executor.check()?;
-        // A replay is usually shrunk already. Without a failure, the report does not suggest
-        // shrinking.
-        if plan == replay.checked() {
-            report.conclusion.failure = None;
-        }
-        verdict::print(&report, Format::Human, verdict::Detail::Screen)?;
+        let origin = if plan == replay.checked() { Origin::KeptReplay } else { Origin::KeptSearch };
+        verdict::print_regression(&report, origin, number == failing.len())?;
     }
     let inconclusive = match tally.unknown {
         0 => String::new(),
@@ -136,7 +134,7 @@ fn describe(test: &Regression, result: &RegressionResult) -> String {
     let is_aimed = KeptFault::of(&test.replay).is_some();
     let run = match result.seed {
         None => "the replay".to_owned(),
-        Some(_) if is_aimed => "the run below".to_owned(),
+        Some(_) if test.replay.plan().has_test() => "the run below".to_owned(),
         Some(seed) => format!("seed {seed}"),
     };
     match result.validity {

@@ -2,31 +2,42 @@
 
 use std::num::NonZero;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use clap::Args;
 use glomers_check::Validity;
 use glomers_protocol::text::{count, escape};
 use glomers_workbench::executor::{ExecuteError, Executor};
+use glomers_workbench::plan::span::Span;
+use glomers_workbench::plan::{Plan, PlannedDelay};
 use glomers_workbench::run::replay::Replay;
 use glomers_workbench::search::inevitable::Inevitability;
 use glomers_workbench::search::shrink::{self, Shrinker, Shrunk, TriedRun};
 use glomers_workbench::verdict::{Failure, headline};
+use glomers_world::LinkDelay;
 
 use super::recorded::{
-    RecordedArguments, SHRUNK, not_reproduced, open_journal, print_steps, reproduce,
+    RecordedArguments, SHRUNK, not_reproduced, open_journal, record_with_progress, reproduce,
 };
 use crate::cli::args::store::StoreArgument;
 use crate::cli::args::{Sources, values};
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::bar::Bar;
+use crate::cli::terminal::search::RunProgress;
+use crate::cli::terminal::verdict::{Format, screen};
 use crate::cli::terminal::{output, verdict};
-use crate::execution::TestError;
+use crate::execution::{Report, TestError};
 use crate::platform::{atomic_file, system};
 use crate::report::page::one_file;
 use crate::report::relations;
 use crate::store::run_directory::{StoreError, files};
 use crate::text::shell;
+
+/// The account of a shrunk run may be longer than a screen, since all its steps matter.
+const STORY_ROWS: usize = 60;
+/// More explicit delays than this are the record of a run, and not what a shrink has left.
+const MAX_DELAYS: usize = 12;
 
 /// The options of `glomers shrink`.
 #[derive(Debug, Args)]
@@ -69,21 +80,16 @@ impl ShrinkArguments {
         let first = TriedRun::new(replay.plan(), first.conclusion, &first.history);
         let shrinker = Shrinker::new(first, &replay, &failure, self.max_runs)
             .map_err(|error| CliError::Arguments(error.to_string()))?;
-        let bar = Bar::new("shrink", None, "");
-        let (mut shrunk, smallest) = shrinker.run(&executor, &mut |progress| {
-            bar.show(0, format!("{} left after {}", progress.size, count(progress.runs, "run")));
-        })?;
-        drop(bar);
+        let (mut shrunk, smallest) = shrink_with_progress(shrinker, &executor)?;
         shrunk.replay =
             shrunk.replay.with_architecture(settings.program.architecture(replay.plan()));
         output::print(&format!("{}\n\n", summary(&shrunk)))?;
-        print_steps(&shrunk.replay, smallest.history())?;
         let last_line =
             format!("{} {}\n", headline(Validity::Invalid), escape(smallest.sentence()));
         let choices = choices(&shrunk, smallest.sentence());
-        let store = || settings.record(shrunk.replay.checked());
-        let stored = executor.check().is_ok().then(store).transpose()?;
-        let Some(report) = stored.filter(|_| executor.check().is_ok()) else {
+        let store = || record_with_progress(shrunk.replay.checked(), "shrink", &settings);
+        let stored = executor.check().is_ok().then(store);
+        let Some(report) = stored.filter(|_| executor.check().is_ok()).transpose()? else {
             // After a signal, the smallest run has no complete directory.
             let run = &self.recorded.path;
             let beside = if run.is_dir() { run } else { run.parent().unwrap_or(run) };
@@ -93,6 +99,7 @@ impl ShrinkArguments {
             return Err(ExecuteError::Canceled.into());
         };
         mark_as_shrunk(&report.directory, &choices, original.as_deref())?;
+        print_account(&report, shrunk.replay.plan())?;
         let mut out = report.directory.join(SHRUNK);
         if let Some(requested) = self.out {
             write_out(&requested, &choices)?;
@@ -121,6 +128,42 @@ impl ShrinkArguments {
         executor.check()?;
         Ok(ExitStatus::Invalid)
     }
+}
+
+fn shrink_with_progress(
+    shrinker: Shrinker,
+    executor: &Executor<'_>,
+) -> Result<(Shrunk, TriedRun), ExecuteError> {
+    let status = RunProgress::of_stage("shrink", "shrinking");
+    shrinker.run(&status.watch(executor.clone()), &mut |progress| {
+        status.describe_stage(&format!("{} left", progress.size));
+    })
+}
+
+/// Prints how the stored run of a shrunk plan has failed, and the delays that it still has.
+fn print_account(report: &Report, plan: &Plan) -> Result<(), CliError> {
+    let story = screen::story(report, STORY_ROWS, Format::Human.columns());
+    for paragraph in [story, describe_delays(plan)] {
+        if !paragraph.is_empty() {
+            output::print(&format!("{paragraph}\n"))?;
+        }
+    }
+    Ok(())
+}
+
+/// A delay is a choice of the plan, and no event of its run, so the trail has no step for it.
+fn describe_delays(plan: &Plan) -> String {
+    let delays = plan.delays.as_deref().unwrap_or_default();
+    if !(1..=MAX_DELAYS).contains(&delays.len()) {
+        return String::new();
+    }
+    let mut text = "The delays that remain:\n".to_owned();
+    for PlannedDelay(LinkDelay { at, src, dest, delay }) in delays {
+        let (seconds, delay) = (at.as_secs_f64(), Duration::from_micros(delay.as_micros() as u64));
+        let step = format!("messages from {src} to {dest} now take {}", Span(delay));
+        text += &format!("  {seconds:>6.3} s  {}\n", escape(&step));
+    }
+    text
 }
 
 /// The replay file of a shrunk run with this verdict.

@@ -5,6 +5,7 @@ mod ending;
 mod examples;
 mod exhaustive;
 mod probing;
+mod progress;
 mod report;
 mod run;
 pub(super) mod summary;
@@ -112,6 +113,10 @@ pub(crate) struct SweepArguments {
     #[arg(short, long)]
     quiet: bool,
 
+    /// For a service, also print the seeds and the strategies behind its faults.
+    #[arg(short, long)]
+    verbose: bool,
+
     /// The output format. With a machine-readable format, the report goes to stderr.
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     format: Format,
@@ -189,6 +194,11 @@ impl SweepArguments {
             return Err(CliError::Arguments(problem.to_owned()));
         }
         Ok(())
+    }
+
+    /// Whether the output names seeds. Those of a service only number its faults.
+    fn shows_seeds(&self, plan: &Plan) -> bool {
+        self.verbose || !plan.has_test()
     }
 
     /// Whether only the budget ends the sweep.

@@ -120,9 +120,20 @@ pub(crate) fn print_one_of(
         Format::Edn | Format::Json => format.print_map(&report.conclusion.results),
         // JUnit has one document for all runs, which is printed at the end.
         Format::Human | Format::Junit => {
-            format.print_prose(&of_test(report, detail, is_last, format.columns()))
+            let next = next::commands(report, is_last);
+            format.print_prose(&of_test(report, detail, next, format.columns()))
         }
     }
+}
+
+/// Prints the run of a regression test that has failed, like that of any other test.
+pub(crate) fn print_regression(
+    report: &Report,
+    origin: next::Origin,
+    is_last: bool,
+) -> Result<(), OutputError> {
+    let next = next::commands_for(report, origin, is_last);
+    output::print(&of_test(report, Detail::Screen, next, Format::Human.columns()))
 }
 
 /// The width at which text is wrapped. `None` for a file or a pipe, which gets whole lines.
@@ -131,7 +142,7 @@ pub(crate) fn columns(stream: &impl AsFd) -> Option<usize> {
 }
 
 /// The report of `glomers test`. Scripts search its output for `:valid?` and `trace hash`.
-fn of_test(report: &Report, detail: Detail, is_last: bool, columns: Option<usize>) -> String {
+fn of_test(report: &Report, detail: Detail, mut next: Vec<Row>, columns: Option<usize>) -> String {
     if detail == Detail::Verdict {
         return headline(report, columns);
     }
@@ -139,7 +150,6 @@ fn of_test(report: &Report, detail: Detail, is_last: bool, columns: Option<usize
         let explanation = full::explanation(report, &head(report), columns);
         return format!("{explanation}\n{}", rows(&metrics::of_test(report)));
     }
-    let mut next = next::commands(report, is_last);
     match detail {
         Detail::Full => next.extend(metrics::of_test(report)),
         _ => next.extend(metrics::trace_hash(report)),

@@ -2,6 +2,7 @@
 
 use super::source::{Repository, Revision, Source};
 use super::{CLONE, Language, Project};
+use crate::store::run_directory::files;
 
 /// The placeholder for a repository URL that this program does not know.
 pub(super) const UNKNOWN_URL: &str = "GLOMERS_URL";
@@ -25,22 +26,35 @@ pub(super) fn of_service(
     let commands = [
         "sudo apt-get update && sudo apt-get install -y postgresql python3-psycopg2 python3-pytest",
         "test ! -d regressions || glomers replay regressions",
-        "glomers sweep",
+        // A canceled job signals only its shell. An interrupted sweep still writes its page.
+        "exec glomers sweep",
     ];
     let steps = commands.map(|command| format!("      - run: {command}\n")).concat();
-    job(directory, &(program(repository, source) + &steps + &upload_reports(directory)))
+    job(directory, &(program(repository, source) + &steps + &upload_runs(directory)))
 }
 
-/// The step that keeps the pages of a failed job. The rest of the store has captured traffic.
-fn upload_reports(directory: Option<&str>) -> String {
-    let prefix = directory.map(|directory| format!("{directory}/")).unwrap_or_default();
+/// The step that keeps the pages of a failed or canceled job, and the files that `replay` and
+/// `keep` read. It lists them, because the rest of the store has captured traffic.
+fn upload_runs(directory: Option<&str>) -> String {
+    let store = directory.map_or("store".to_owned(), |directory| format!("{directory}/store"));
+    let mut patterns = vec![format!("{store}/**/*.html")];
+    for file in [files::RUN, files::JOURNAL, files::FAULTS, files::PROJECT] {
+        patterns.push(format!("{store}/*/*/{file}"));
+    }
+    // The Action follows links, and would upload their runs again.
+    for link in ["current", "latest", "*/latest"] {
+        patterns.push(format!("!{store}/{link}"));
+    }
+
+    let lines: String = patterns.iter().map(|it| format!("            {it}\n")).collect();
     format!(
-        "      - if: failure()\n        \
+        "      # To reproduce a failure, pass a downloaded run to `glomers replay`.\n      \
+         - if: failure() || cancelled()\n        \
          uses: actions/upload-artifact@v7\n        \
          with:\n          \
-         name: glomers-reports\n          \
-         path: {}\n",
-        scalar(&format!("{prefix}store/**/*.html"))
+         name: glomers-runs\n          \
+         if-no-files-found: ignore\n          \
+         path: |\n{lines}"
     )
 }
 

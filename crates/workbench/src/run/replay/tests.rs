@@ -1,5 +1,3 @@
-use glomers_check::{OperationKind, Value};
-
 use super::*;
 
 const PLAN: &str = r#"plan {"workload":"g-set","nodes":["n0","n1"],"concurrency":4,"rate_hz":5.0,"time_limit":{"secs":60,"nanos":0},"latency":{"mean_ms":0.0,"distribution":"constant"},"nemesis":[],"nemesis_interval":{"secs":10,"nanos":0},"nemesis_delay":{"secs":0,"nanos":0},"nemesis_kill_storage":"kept","availability":"none","recovery":{"secs":10,"nanos":0},"fail_fast":false,"expectations":[],"settings":{},"seed":7}"#;
@@ -66,55 +64,6 @@ fn what_is_wrong_is_named_with_its_line() {
         let error = text.parse::<Replay>().expect_err(expected).to_string();
         assert!(error.contains(expected), "{error}");
     }
-}
-
-#[test]
-fn a_story_has_the_delays_that_a_shrink_left() {
-    let read = Operation::invoke(0, "read", ()).at(0, 0);
-    let history = [read.clone(), read.completed(OperationKind::Ok, ()).at(1, 3_000_000_000)];
-    let steps = |count| {
-        let delays = (1..=count).map(|at| format!("at {at}ms lin-kv to n0 takes 2.478331736s\n"));
-        let replay: Replay =
-            format!("{PLAN}\n{}", delays.collect::<String>()).parse().expect("it is a replay");
-        story(replay.plan(), &history)
-    };
-    assert!(
-        steps(1).ends_with("0.001 s  messages from lin-kv to n0 now take 2.478331s\n"),
-        "{}",
-        steps(1)
-    );
-    assert_eq!(steps(100).lines().count(), 1);
-}
-
-#[test]
-fn a_story_has_the_outcome_of_each_operation_and_the_faults() {
-    let plan: Replay = PLAN.parse().expect("it is a replay");
-    let add = Operation::invoke(3, "add", 5).at(0, 1_000_000);
-    let read = Operation::invoke(0, "read", ()).at(1, 2_000_000);
-    let history = [
-        add.clone(),
-        read.clone(),
-        Operation::nemesis("kill", ()).at(2, 3_000_000),
-        Operation::nemesis("kill", Value::Map(vec![("n1".into(), Value::keyword("killed"))]))
-            .at(3, 3_000_000),
-        read.completed(OperationKind::Ok, Value::Vector(vec![5.into()])).at(4, 4_500_000),
-        add.completed(OperationKind::Info, 5)
-            .with_error(Value::keyword("net-timeout"))
-            .at(5, 9_000_000_000),
-        Operation::invoke(0, "read", ()).at(6, 9_500_000_000),
-    ];
-    assert_eq!(
-        story(plan.plan(), &history),
-        "   0.001 s  client 3 → n1  add 5: timed out\n\
-         \x20  0.002 s  client 0 → n0  read: returned [5]\n\
-         \x20  0.003 s  n1 is killed\n\
-         \x20  9.500 s  client 0 → n0  read\n"
-    );
-    let many: Vec<Operation> =
-        (0..200).map(|number| Operation::invoke(number, "read", ()).at(number, number)).collect();
-    let steps = story(plan.plan(), &many);
-    assert_eq!(steps.lines().count(), 61);
-    assert!(steps.contains("… 140 steps omitted …"), "{steps}");
 }
 
 #[test]

@@ -10,7 +10,7 @@ use glomers_check::internal::CompactSort;
 
 use super::Replay;
 use crate::plan::Plan;
-use crate::run::nemeses::script::{self, Start, Statement, TriggerEvent};
+use crate::run::nemeses::script::{self, Start, Statement, Trigger, TriggerEvent};
 use crate::run::{CheckedPlan, PlanError};
 
 /// Gives the replay of a run the script of its `plan`, if that waits for a request or a sync, and
@@ -40,6 +40,30 @@ pub fn with_triggers(
     let nemesis_script = Some(script::write(&faults));
     let aimed = Replay::new(Plan { nemesis_script, load: plan.load, ..replay.plan().clone() })?;
     Ok(replay.with_plan(aimed.plan))
+}
+
+/// Whether a plan has one execution of a test program and one fault, so that a shrink has nothing
+/// to remove.
+pub fn has_single_fault(plan: &Plan) -> bool {
+    let executes_once = plan.operations.as_ref().is_some_and(|all| all.len() == 1);
+    if !plan.has_test() || !executes_once || !plan.nemesis.is_empty() {
+        return false;
+    }
+    let Ok(statements) = script::of_plan(plan) else { return false };
+
+    // A planned fault may take several statements, but those of an outage are separate restarts.
+    let is_one_fault = plan.load.is_planned && !plan.test_rules.has_outage;
+    statements.len() <= 1 || is_one_fault && common_trigger(&statements).is_some()
+}
+
+/// The trigger for which all these statements wait, if there is one.
+pub(crate) fn common_trigger(statements: &[Statement]) -> Option<&Trigger> {
+    let mut triggers = statements.iter().map(|statement| match &statement.start {
+        Start::When { trigger, .. } => Some(trigger),
+        Start::At(_) => None,
+    });
+    let first = triggers.next()??;
+    triggers.all(|trigger| trigger == Some(first)).then_some(first)
 }
 
 /// Whether a statement waits for a request, its reply or a sync.

@@ -82,42 +82,56 @@ pub(super) struct Expiry {
     pub(super) total_overrun: Duration,
     /// Whether the first seed without a result was running.
     pub(super) has_abandoned_seed: bool,
+    /// Whether the texts name seeds, or else faults.
+    pub(super) shows_seeds: bool,
 }
 
 impl Expiry {
     /// `next` is the first seed without a result.
     pub(super) fn describe(self, next: u64) -> String {
         let excess = rough_time(self.total_overrun);
+        let (unit, preparation) =
+            if self.shows_seeds { ("seed", "the probe") } else { ("fault", "its plan") };
         let mut text = match (self.overrun.as_secs(), self.total_overrun.as_secs()) {
             (0, 0) => "The budget is used.\n".to_owned(),
-            (0, _) => format!("The budget is used, and the last seeds took {excess} more.\n"),
+            (0, _) => format!("The budget is used, and the last {unit}s took {excess} more.\n"),
             _ => format!(
-                "The sweep exceeded its budget by {excess}, because it always waits for the probe\n\
-                 and for its first seed or finding.\n"
+                "The sweep exceeded its budget by {excess}, because it always waits for \
+                 {preparation}\nand for its first {unit} or finding.\n"
             ),
         };
-        if self.has_abandoned_seed {
+        if self.has_abandoned_seed && self.shows_seeds {
             text += &format!("Seed {next} was abandoned, and has no result.\n");
+        } else if self.has_abandoned_seed {
+            text += "The next fault was abandoned, and has no result.\n";
         }
         text
     }
-}
 
-/// Why a sweep has no verdict, if its budget has ended this many seeds too soon.
-pub(super) fn shortfall(seeds: u64) -> Option<String> {
-    (seeds > 0).then(|| {
-        format!(
-            "A verdict needs {}, so that each write has had one fault, and each failure of \
-             the probe is judged.\n\n",
-            count(seeds, "more seed")
-        )
-    })
-}
+    /// Why a sweep has no verdict, if its budget has ended this many seeds too soon.
+    pub(super) fn shortfall(self, seeds: u64) -> Option<String> {
+        let (unit, failures) = if self.shows_seeds {
+            ("more seed", "failure of the probe is judged")
+        } else {
+            ("more fault", "earlier failure is checked")
+        };
+        (seeds > 0).then(|| {
+            format!(
+                "A verdict needs {}, so that each write has had one fault, and each \
+                 {failures}.\n\n",
+                count(seeds, unit)
+            )
+        })
+    }
 
-/// How to run the `rest` of the seeds. A file of results already has those before them.
-pub(super) fn continuation(argv: &[String], rest: &Range<u64>, has_file: bool) -> String {
-    let seeds = if rest.end == NO_END { format!("{}..", rest.start) } else { format!("{rest:?}") };
-    let later = shell::with_options(argv, &["--seeds"], ["--seeds".to_owned(), seeds]);
-    let command = shell::command_line(if has_file { argv } else { &later });
-    escape_lines(&format!("To continue at seed {}:\n  {command}\n\n", rest.start))
+    /// How to run the `rest` of the seeds. A file of results already has those before them.
+    pub(super) fn continuation(self, argv: &[String], rest: &Range<u64>, has_file: bool) -> String {
+        let start = rest.start;
+        let seeds = if rest.end == NO_END { format!("{start}..") } else { format!("{rest:?}") };
+        let later = shell::with_options(argv, &["--seeds"], ["--seeds".to_owned(), seeds]);
+        let command = shell::command_line(if has_file { argv } else { &later });
+        let position =
+            if self.shows_seeds { format!("at seed {start}") } else { "at the next fault".into() };
+        escape_lines(&format!("To continue {position}:\n  {command}\n\n"))
+    }
 }

@@ -1,27 +1,20 @@
 //! Shows the progress of a cluster's probe, and estimates the plan's time from its runs.
 
-use std::any::Any;
 use std::num::NonZero;
-use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::Duration;
 
 use glomers_protocol::text::count;
-use glomers_workbench::executor::{Executor, Nodes};
+use glomers_workbench::executor::Executor;
 use glomers_workbench::internal::{Limits, ProbeError, Subject, is_nondeterministic, probe};
 use glomers_workbench::plan::Plan;
-use glomers_workbench::run::RunError;
-use glomers_workbench::run::cluster::Hosting;
 
 use super::SweepArguments;
 use super::run::Test;
 use crate::cli::settings::Settings;
 use crate::cli::terminal::bar::Bar;
 use crate::cli::terminal::output;
-use crate::cli::terminal::search::{SearchProgress, rough_time};
-use crate::platform::clock::Stopwatch;
-use crate::platform::signals;
-use crate::store::run_directory::manifest::NodeProgram;
+use crate::cli::terminal::search::{RunProgress, rough_time};
 
 /// The result of a probe.
 #[derive(Default)]
@@ -46,15 +39,13 @@ impl SweepArguments {
             return self.probe_with(plan, limits, &settings.executor(self.jobs));
         }
         if plan.has_test() {
-            output::note("Probing the test, first without faults");
+            output::note("Running the test to find its requests, first without faults");
         }
-        let progress = SearchProgress::new("sweep", "probe run", None, false);
-        let runs = Arc::new(Mutex::new(FinishedRuns { progress, count: 0, time: Duration::ZERO }));
-        let nodes = TimedNodes { program: &settings.program, runs };
-        let executor = Executor::parallel(&nodes, settings.mode, self.jobs);
-        let probed = self.probe_with(plan, limits, &executor.until(signals::cancel()))?;
-        let runs = nodes.runs.lock().unwrap_or_else(PoisonError::into_inner);
-        Ok(Probed { mean_run: runs.time.checked_div(runs.count), ..probed })
+        let stage = if plan.has_test() { "finding the test's requests" } else { "probing" };
+        let progress = RunProgress::of_stage("sweep", stage);
+        let probed =
+            self.probe_with(plan, limits, &progress.watch(settings.executor(self.jobs)))?;
+        Ok(Probed { mean_run: progress.mean_run(), ..probed })
     }
 
     fn probe_with(
@@ -78,48 +69,15 @@ impl SweepArguments {
         let jobs = self.jobs.map_or(cpus, NonZero::get).min(cpus) as u64;
         let parallel = jobs.saturating_mul(test.shard.count).min(estimate.seeds).max(1);
         let time = mean_run.mul_f64(estimate.runs / parallel as f64).max(Duration::from_secs(1));
+        let mut size = count(estimate.faults as u64, "fault");
+        if self.shows_seeds(&test.plan) {
+            size += &format!(" in {}", count(estimate.seeds, "seed"));
+        }
         output::note(&format!(
-            "Planned {} in {}: about {} with {}{}, and more for each finding.",
-            count(estimate.faults as u64, "fault"),
-            count(estimate.seeds, "seed"),
+            "Planned {size}: about {} with {}{}, and more for each finding.",
             rough_time(time),
             count(jobs, "job"),
             if test.shard.count > 1 { " per shard" } else { "" },
         ));
-    }
-}
-
-struct FinishedRuns {
-    progress: SearchProgress,
-    count: u32,
-    time: Duration,
-}
-
-struct TimedNodes<'a> {
-    program: &'a NodeProgram,
-    runs: Arc<Mutex<FinishedRuns>>,
-}
-
-impl Nodes for TimedNodes<'_> {
-    fn host(&self, plan: &Plan) -> Result<(Hosting, Box<dyn Any>), RunError> {
-        let (hosting, guard) = self.program.host(plan)?;
-        let timer = RunTimer { stopwatch: Stopwatch::start(), runs: Arc::clone(&self.runs) };
-        Ok((hosting, Box::new((guard, timer))))
-    }
-}
-
-/// Counts its run when it is dropped.
-struct RunTimer {
-    stopwatch: Stopwatch,
-    runs: Arc<Mutex<FinishedRuns>>,
-}
-
-impl Drop for RunTimer {
-    fn drop(&mut self) {
-        let mut runs = self.runs.lock().unwrap_or_else(PoisonError::into_inner);
-        let FinishedRuns { progress, count, time } = &mut *runs;
-        *count += 1;
-        *time += self.stopwatch.elapsed();
-        progress.show(u64::from(*count));
     }
 }

@@ -5,10 +5,10 @@ use glomers_workbench::internal::Roster;
 use glomers_workbench::plan::Plan;
 use glomers_workbench::search::sweep::Results;
 
+use super::SweepArguments;
 use super::examples::Example;
 use super::run::{Swept, Test};
 use super::summary::Summary;
-use super::{SweepArguments, budget};
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
@@ -64,9 +64,9 @@ impl SweepArguments {
             None => {}
         }
         if let Some(expiry) = expiry.filter(|_| !rest.is_empty()) {
-            let reason = budget::shortfall(shortfall).filter(|_| report.groups().is_empty());
+            let reason = expiry.shortfall(shortfall).filter(|_| report.groups().is_empty());
             self.format.print_prose(&reason.unwrap_or_default())?;
-            let advice = budget::continuation(&settings.argv, &rest, self.out.is_some());
+            let advice = expiry.continuation(&settings.argv, &rest, self.out.is_some());
             self.format.print_prose(&(expiry.describe(rest.start) + &advice))?;
         }
         if executor.check().is_err() {

@@ -5,7 +5,6 @@ use std::fs;
 use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
 
-use glomers_protocol::text::escape;
 use glomers_workbench::executor::Cancel;
 use glomers_workbench::internal::{Acceptance, Backlog, Campaign};
 use glomers_workbench::run::CheckedPlan;
@@ -14,11 +13,11 @@ use glomers_workbench::verdict::Failure;
 
 use super::budget::{Budget, Deadline, Expiry};
 use super::examples::{Example, Examples};
+use super::progress::Progress;
 use super::{SweepArguments, is_interrupted};
 use crate::cli::error::CliError;
 use crate::cli::settings::Settings;
 use crate::cli::terminal::output;
-use crate::cli::terminal::search::SearchProgress;
 use crate::execution::seeds::{self, UnstoredRun};
 use crate::platform::signals;
 use crate::store::sweep_file::shard::Shard;
@@ -92,7 +91,7 @@ impl SweepArguments {
         let Test { plan, campaign, settings, acceptance, shard, .. } = test;
         let (file, results) = self.open_file(test)?;
         let missing = results.missing(self.seeds.clone());
-        let total = budget.is_none().then(|| shard.count_in(&missing));
+        let workload = self.shows_seeds(plan).then_some(plan.workload.as_str());
         let first_seed = shard.seeds_in(&missing).next();
         let awaited_seed = self.last_seed_of_short_pass(test, &results).or(first_seed);
         let backlog = Arc::new(Backlog::new(move |seed| {
@@ -103,7 +102,7 @@ impl SweepArguments {
             test,
             swept: Swept::resume(results, acceptance),
             file: Ok(file),
-            progress: SearchProgress::new(&plan.workload, "seed", total, self.quiet),
+            progress: Progress::new(workload, shard.count_in(&missing), budget, self.quiet),
             invalid: 0,
             announced: BTreeSet::new(),
             failed_starts: plan.host_kind().has_servers().then_some(0),
@@ -113,7 +112,8 @@ impl SweepArguments {
             deadline: None,
             runs: signals::cancel().child(),
         };
-        let executor = settings.executor(self.jobs).until(&collector.runs);
+        let executor =
+            collector.progress.watch(settings.executor(self.jobs).until(&collector.runs));
         let seeds = shard.seeds_in(&missing);
         let ended = if self.out.is_some() && plan.cluster.is_none() {
             campaign.run(&executor, seeds, |result| collector.see(result, None))
@@ -156,7 +156,7 @@ struct Collector<'a> {
     swept: Swept,
     /// The file of `--out`, until a write fails.
     file: Result<Option<SweepFile>, SweepFileError>,
-    progress: SearchProgress,
+    progress: Progress,
     /// How many of the new results are invalid.
     invalid: u64,
     /// The identities of the failures that the progress has shown.
@@ -189,6 +189,7 @@ impl Collector<'_> {
         let has_accepted_case = result.cases != unfiltered.cases;
         let run = run.map(|run| Example::Unstored { run: Box::new(run), has_accepted_case });
         self.add_example(&result, run);
+        self.progress.show(self.swept.done, self.invalid);
         let is_over = self.file.is_err()
             || (self.deadline.is_some() && self.budget.is_some_and(|it| it.is_over(&self.backlog)))
             || (self.invalid > 0 && self.arguments.stop_at_first)
@@ -199,7 +200,6 @@ impl Collector<'_> {
     fn count(&mut self, result: &SeedResult) {
         self.swept.done += 1;
         self.invalid += u64::from(result.validity == Verdict::Invalid);
-        self.progress.show_with(self.swept.done, self.invalid, self.budget.map(Budget::left));
         self.failed_starts = self.failed_starts.filter(|_| result.operations == 0).map(|it| it + 1);
     }
 
@@ -209,30 +209,26 @@ impl Collector<'_> {
         let is_first = run.is_some() && self.swept.examples.add(result, run);
         let failure = result.failure.as_ref().map(Failure::identity);
         if failure.is_some_and(|failure| self.announced.insert(failure)) || is_first {
-            self.note(&format!("seed {seed}: {}", escape(&result.sentence)));
+            self.progress.announce(result);
         }
         if !is_first {
             return;
         }
         match self.swept.examples.store_now(seed, settings, acceptance) {
-            Ok(Some(path)) => self.note(&format!("seed {seed}: stored in {path}")),
+            Ok(Some(path)) => self.progress.announce_stored(seed, &path),
             Ok(None) => {}
             Err(error) => {
-                output::note(&format!("warning: seed {seed} is not stored: {error}"));
+                self.progress.warn_unstored(seed, &error);
                 self.swept.store_error = Some(error);
             }
         }
     }
 
-    fn note(&self, line: &str) {
-        if !self.arguments.quiet {
-            output::note(line);
-        }
-    }
-
     fn expiry(&self, has_abandoned_seed: bool) -> Option<Expiry> {
         let total_overrun = self.budget.filter(|budget| budget.left().is_zero())?.overrun();
-        Some(Expiry { overrun: self.deadline.as_ref()?.overrun, total_overrun, has_abandoned_seed })
+        let overrun = self.deadline.as_ref()?.overrun;
+        let shows_seeds = self.arguments.shows_seeds(&self.test.plan);
+        Some(Expiry { overrun, total_overrun, has_abandoned_seed, shows_seeds })
     }
 
     fn finish(mut self, is_canceled: bool) -> Result<Swept, CliError> {

@@ -2,16 +2,40 @@
 
 use std::path::Path;
 
+use glomers_workbench::internal::has_single_fault;
+use glomers_workbench::plan::Plan;
+use glomers_workbench::regressions::fails;
+
 use crate::execution::Report;
 use crate::platform::system;
 use crate::store::run_directory::files;
 use crate::store::run_directory::manifest::RunFile;
 use crate::text::shell;
 
-/// The page of the run, and the commands that help to find the bug. `is_last` says whether
+/// Where a run comes from. That decides whether `shrink` and `keep` are still to be done.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Origin {
+    /// A test, a sweep or a challenge.
+    New,
+    /// The exact replay of a regression test, which is usually shrunk already.
+    KeptReplay,
+    /// Another run of a regression test.
+    KeptSearch,
+}
+
+/// The page of a new run, and the commands that help to find the bug. `is_last` says whether
 /// `store/latest` will keep pointing to the run.
 pub(crate) fn commands(report: &Report, is_last: bool) -> Vec<(&'static str, String)> {
-    let conclusion = &report.conclusion;
+    commands_for(report, Origin::New, is_last)
+}
+
+/// Like [`commands`], for a run of any origin.
+pub(crate) fn commands_for(
+    report: &Report,
+    origin: Origin,
+    is_last: bool,
+) -> Vec<(&'static str, String)> {
+    let (conclusion, plan) = (&report.conclusion, plan_of(report));
     let run = latest(&report.directory).filter(|_| is_last);
     let run = run.unwrap_or_else(|| shell::path(&report.directory));
     let mut rows = Vec::new();
@@ -19,22 +43,46 @@ pub(crate) fn commands(report: &Report, is_last: bool) -> Vec<(&'static str, Str
         rows.push(("report", format!("{run}/{}", files::REPORT)));
     }
     rows.push(("details", shell::own(&format!("why {run}"))));
-    let is_compared = report.directory.join(files::WITHOUT_FAULTS).exists();
-    if is_compared {
+    if is_compared(report) {
         rows.push(("logs", shell::own(&format!("logs {run} --traffic --compare"))));
     }
-    // Shrinking needs virtual time. If no operation succeeded, every run fails the same way.
-    let can_shrink = glomers_world::HAS_SUPERVISOR || cfg!(target_os = "wasi");
-    if can_shrink && conclusion.failure.is_some() && (conclusion.counts.ok > 0 || is_compared) {
+
+    if origin != Origin::KeptReplay && can_shrink(report) {
         rows.push(("smaller", shell::own(&format!("shrink {run}"))));
-    } else if RunFile::read(&report.directory).is_ok_and(|file| file.plan.has_tcp()) {
+    } else if plan.as_ref().is_some_and(Plan::has_tcp) {
         // A node with TCP connections can't be replayed alone.
-        rows.push(("logs", shell::own(&format!("logs {run}"))));
+        if !is_compared(report) {
+            rows.push(("logs", shell::own(&format!("logs {run}"))));
+        }
     } else if let Some(node) = conclusion.headline.as_ref().and_then(|found| found.node.as_ref()) {
         let node = shell::quoted(node);
         rows.push(("replay", shell::own(&format!("replay {run} --node {node}"))));
     }
+
+    // A test that fails without faults is its own regression test.
+    let is_service_under_faults = plan.is_some_and(|plan| plan.has_test() && plan.has_faults());
+    if origin == Origin::New && is_service_under_faults && fails(conclusion) {
+        rows.push(("keep", shell::own(&format!("keep {run}"))));
+    }
     rows
+}
+
+/// Whether `glomers shrink` may find something to remove from a stored run.
+pub(crate) fn can_shrink(report: &Report) -> bool {
+    let has_virtual_time = glomers_world::HAS_SUPERVISOR || cfg!(target_os = "wasi");
+    // If no operation succeeded, every run fails the same way.
+    let can_pass = report.conclusion.counts.ok > 0 || is_compared(report);
+    let is_minimal = plan_of(report).as_ref().is_some_and(has_single_fault);
+    has_virtual_time && report.conclusion.failure.is_some() && can_pass && !is_minimal
+}
+
+fn plan_of(report: &Report) -> Option<Plan> {
+    Some(RunFile::read(&report.directory).ok()?.plan)
+}
+
+/// Whether the run is stored together with the same run without faults.
+fn is_compared(report: &Report) -> bool {
+    report.directory.join(files::WITHOUT_FAULTS).exists()
 }
 
 /// `store/latest` for the user's shell, if it points to this run.

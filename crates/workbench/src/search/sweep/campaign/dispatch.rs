@@ -5,9 +5,11 @@ use std::ops::ControlFlow;
 use glomers_check::Validity;
 
 use super::Campaign;
+use crate::executor::progress::{Task, location};
 use crate::executor::{ExecuteError, Executor, Job};
 use crate::run::CheckedPlan;
 use crate::search::judge::Run;
+use crate::search::service::trial::Trial;
 use crate::search::sweep::backlog::{Backlog, UnfinishedSeed};
 use crate::search::sweep::seed::Seed;
 use crate::search::sweep::{Behavior, SeedResult, Verdict};
@@ -91,6 +93,7 @@ impl Campaign {
         executor: &Executor<'_>,
     ) -> Result<Decided<R::Record>, ExecuteError> {
         let (seed, backlog) = (self.seed(number)?, recorder.backlog());
+        let executor = &executor.for_task(self.task(&seed));
         let description = seed.plan.has_test().then(|| match seed.variation.as_str() {
             "" => "a failed run".to_owned(),
             variation => format!("a failed run: {variation}"),
@@ -115,6 +118,27 @@ impl Campaign {
         }
         let run = recorder.wants(&result).then_some(run);
         Ok((result, run))
+    }
+
+    /// What a seed tries, in the words of the progress.
+    fn task(&self, seed: &Seed) -> Task {
+        if self.probe_seeds.contains(&seed.number) {
+            let action = "replaying an earlier failure".to_owned();
+            return Task { label: None, action, location: None };
+        }
+
+        // The planned faults have the first positions.
+        let (number, planned) = (self.position(seed.number) + 1, self.size.trials as u64);
+        let label = if number <= planned {
+            format!("fault {number} of {planned}")
+        } else {
+            format!("extra attempt {}", number - planned)
+        };
+        let Some(Trial { action, point, .. }) = &seed.trial else {
+            return Task { label: Some(label), action: "random faults".to_owned(), location: None };
+        };
+        let location = point.as_ref().map(|point| location(point.kind, &point.src, &point.dest));
+        Task { label: Some(label), action: action.to_string(), location }
     }
 }
 
