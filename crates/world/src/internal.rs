@@ -16,6 +16,8 @@ pub use crate::lockstep::Surroundings;
 pub use crate::machine::temporary_files;
 pub use crate::node_files::{LOSS_PREFIX, SanitizerReport};
 pub use crate::preparation::shim::behind_shim;
+pub use crate::program::logged_error::positions::{frame_at, printed_frames};
+pub use crate::program::logged_error::stack_trace::StackTrace;
 pub use crate::program::memory_fault::is_memory_fault;
 pub use crate::records::Payload;
 pub use crate::secrets::Secrets;

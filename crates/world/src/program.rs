@@ -10,7 +10,7 @@ mod exit;
 mod input;
 mod line_queue;
 mod lines;
-mod logged_error;
+pub(crate) mod logged_error;
 pub(crate) mod memory_fault;
 mod printed;
 mod spec;

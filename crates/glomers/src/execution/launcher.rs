@@ -7,12 +7,14 @@
 //! - `tasks`: runs tasks on request;
 //! - `cases`: reads the results of a test's cases;
 //! - `records`: passes on the data that a store prints;
-//! - `failure`: finds the message in the output of a failed test.
+//! - `failure`: finds the message in the output of a failed test;
+//! - `stacks`: reports where a test has failed.
 
 mod cases;
 mod failure;
 mod process;
 mod records;
+mod stacks;
 mod tasks;
 
 use std::env;

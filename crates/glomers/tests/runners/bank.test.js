@@ -1,3 +1,4 @@
+const assert = require("node:assert");
 const { once } = require("node:events");
 const net = require("node:net");
 
@@ -8,7 +9,7 @@ async function send(word) {
   connection.destroy();
 }
 
-const add = (word) => send(word).catch((error) => (process.env.RETRY ? send(word) : Promise.reject(error)));
+const add = (word) => send(word).catch((error) => (process.env.RETRY ? send(word) : assert.fail(error.message)));
 
 it("/ (GET)", () => add("first"));
 it("/ (GET) twice", () => {});

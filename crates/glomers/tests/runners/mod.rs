@@ -45,8 +45,9 @@ fn sweep_with(sandbox: &Sandbox, variable: &str, seeds: &str) -> Ended {
     sandbox.glomers(format!("sweep changed.toml --strategy points --seeds {seeds}"))
 }
 
+/// A lost reply fails the suite at `position`: the end of a file's path, and a line.
 #[track_caller]
-fn check(project: Option<Sandbox>, runner: &str, case: &str) {
+fn check(project: Option<Sandbox>, runner: &str, case: &str, position: (&str, u32)) {
     let Some(sandbox) = project else { return };
     sandbox.glomers("init").expect_code(0).expect_noted(&[&format!("runner {runner}")]);
 
@@ -54,6 +55,10 @@ fn check(project: Option<Sandbox>, runner: &str, case: &str) {
     let correct = sandbox.glomers("sweep --strategy points --seeds 0..2");
     correct.expect_code(0).expect_said(&["2 interrupted", "data compared after 2 of 2", case]);
     assert!(!correct.stdout.contains(SELECTION_PROBLEM), "{}", correct.stdout);
+
+    let (file, line) = position;
+    let log = sandbox.read("node-logs/test.log");
+    assert_each_line(&log, "stack of failure", &format!(r#"{file}","line":{line}"#));
 
     sweep_with(&sandbox, "RETRY", "0..1").expect_code(2).expect_said(&["takes effect twice"]);
 }
@@ -63,7 +68,7 @@ fn check(project: Option<Sandbox>, runner: &str, case: &str) {
 fn pytest() {
     let files = [("pytest.ini", ""), ("tests/test_bank.py", include_str!("test_bank.py"))];
     let case = "tests.test_bank.TestAccount::test_get[Ann Lee (owner)]";
-    check(project(("python3", "-cimport pytest"), &files), "pytest", case);
+    check(project(("python3", "-cimport pytest"), &files), "pytest", case, ("/test_bank.py", 11));
 }
 
 fn django_project() -> Option<Sandbox> {
@@ -79,7 +84,7 @@ fn django_project() -> Option<Sandbox> {
 #[test]
 #[ignore = "needs Redis and Django"]
 fn django() {
-    check(django_project(), "django", "test_bank.BankTest.test_pay");
+    check(django_project(), "django", "test_bank.BankTest.test_pay", ("/bank.py", 10));
 }
 
 #[test]
@@ -92,7 +97,12 @@ fn go_with_equal_names_in_two_packages() {
         ("refunds/bank_test.go", include_str!("bank_test.go")),
         ("refunds/word", "second"),
     ];
-    check(project(("go", "version"), &files), "go", "refunds › TestPay//_(GET)");
+    check(
+        project(("go", "version"), &files),
+        "go",
+        "refunds › TestPay//_(GET)",
+        ("bank_test.go", 27),
+    );
 }
 
 #[test]
@@ -101,7 +111,7 @@ fn jest() {
     // Babel would take most of the time.
     let manifest = r#"{ "jest": { "transform": {} } }"#;
     let project = node_project(manifest, "bank.test.js", SUITE_IN_JAVASCRIPT);
-    check(project, "jest", "bank.test.js › balance > marker #deposit()");
+    check(project, "jest", "bank.test.js › balance > marker #deposit()", ("/bank.test.js", 12));
 }
 
 #[test]
@@ -110,7 +120,7 @@ fn vitest() {
     let manifest = r#"{ "devDependencies": { "vitest": "3" } }"#;
     let suite = ["import { describe, it } from 'vitest';\n", SUITE_IN_JAVASCRIPT].concat();
     let case = "bank.test.js::balance > marker > #deposit";
-    check(node_project(manifest, "bank.test.js", &suite), "vitest", case);
+    check(node_project(manifest, "bank.test.js", &suite), "vitest", case, ("bank.test.js", 13));
 }
 
 #[test]
@@ -118,7 +128,7 @@ fn vitest() {
 fn mocha() {
     let manifest = r#"{ "devDependencies": { "mocha": "10" } }"#;
     let project = node_project(manifest, "test/bank.js", SUITE_IN_JAVASCRIPT);
-    check(project, "mocha", "balance > marker deposit()");
+    check(project, "mocha", "balance > marker deposit()", ("test/bank.js", 12));
 }
 
 #[test]
@@ -127,7 +137,12 @@ fn node() {
     let manifest = r#"{ "scripts": { "test": "node --test" } }"#;
     let suite = ["const { describe, it } = require('node:test');\n", SUITE_IN_JAVASCRIPT].concat();
     let files = [("package.json", manifest), ("bank.test.js", &suite)];
-    check(project(("node", "--version"), &files), "node", "balance > marker › #deposit()");
+    check(
+        project(("node", "--version"), &files),
+        "node",
+        "balance > marker › #deposit()",
+        ("/bank.test.js", 13),
+    );
 }
 
 #[test]
@@ -137,7 +152,12 @@ fn cargo() {
         ("Cargo.toml", "[package]\nname = 'bank'\nedition = '2021'\n"),
         ("tests/api.rs", include_str!("bank.rs.txt")),
     ];
-    check(project(("cargo", "--version"), &files), "cargo", "bank/api › account::get");
+    check(
+        project(("cargo", "--version"), &files),
+        "cargo",
+        "bank/api › account::get",
+        ("tests/api.rs", 23),
+    );
 }
 
 #[test]
@@ -147,7 +167,12 @@ fn maven() {
         ("pom.xml", include_str!("pom.xml")),
         ("src/test/java/BankTest.java", include_str!("BankTest.java")),
     ];
-    check(project(("mvn", "--version"), &files), "maven", "BankTest › names(String)[2]");
+    check(
+        project(("mvn", "--version"), &files),
+        "maven",
+        "BankTest › names(String)[2]",
+        ("BankTest.java", 14),
+    );
 }
 
 #[test]
@@ -159,7 +184,7 @@ fn rspec() {
         ("spec/bank_spec.rb", include_str!("bank_spec.rb")),
     ];
     let case = "spec/bank_spec.rb › balance > marker #deposit() adds";
-    check(project(("rspec", "--version"), &files), "rspec", case);
+    check(project(("rspec", "--version"), &files), "rspec", case, ("/bank.rb", 6));
 }
 
 #[test]
@@ -170,7 +195,12 @@ fn minitest() {
         ("bank.rb", include_str!("bank.rb")),
         ("test/bank_test.rb", include_str!("bank_test.rb")),
     ];
-    check(project(("ruby", "-erequire'minitest'"), &files), "minitest", "BankTest#test_/ (GET)");
+    check(
+        project(("ruby", "-erequire'minitest'"), &files),
+        "minitest",
+        "BankTest#test_/ (GET)",
+        ("/bank.rb", 6),
+    );
 }
 
 #[test]

@@ -2,6 +2,7 @@
 //! selection depends on its mark, its level and its time, and on the values that it mentions.
 
 mod hits;
+mod traces;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -136,7 +137,8 @@ impl Excerpt {
         let period = microseconds(*period.start()) - 1..=microseconds(end) + 1;
         let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
         let mut finder = HitFinder::new(&self.interruptions);
-        let mut rows = rows.enumerate().inspect(|(index, row)| finder.observe(*index, row));
+        let rows = traces::fold(rows).enumerate();
+        let mut rows = rows.inspect(|(index, row)| finder.observe(*index, row));
         let (others, hits) = (self.candidates(&mut rows, &period), finder.finish());
         for (relevance, (index, node, row)) in with_hits(others, &hits) {
             groups.entry((relevance, node, row.kind)).or_default().push((index, row));
@@ -185,6 +187,7 @@ impl Excerpt {
     ) -> Vec<(Relevance, Candidate)> {
         let (mut found, mut patterns) = (Vec::new(), FxHashSet::default());
         let (mut latest, mut last_reply) = (BTreeMap::new(), None);
+        let mut latest_traces = BTreeMap::new();
         for (index, row) in rows {
             let Some(time_us) = row.time_us.filter(|time_us| *time_us > 0) else { continue };
             if time_us > *period.end() || found.len() >= MAX_CANDIDATES {
@@ -204,9 +207,12 @@ impl Excerpt {
                         |(.., last): &Candidate| last.time_us >= Some(time_us - RECENT_US);
                     let last =
                         [RowKind::Log, RowKind::Request].map(|it| latest.remove(&(node, it)));
+                    // The lines with which a program shuts down say less than its error.
+                    let trace = latest_traces.remove(&node).filter(|_| row.kind == RowKind::Exit);
                     found.extend(
-                        last.into_iter()
-                            .flatten()
+                        trace
+                            .into_iter()
+                            .chain(last.into_iter().flatten())
                             .filter(is_recent)
                             .map(|it| (Relevance::Interrupted, it)),
                     );
@@ -224,6 +230,9 @@ impl Excerpt {
                         && (is_retry || patterns.insert((node, relevance, pattern)))
                     {
                         found.push((relevance, (index, node, row.clone())));
+                    }
+                    if traces::is_trace(&row) {
+                        latest_traces.insert(node, (index, node, row.clone()));
                     }
                     if !row.mark.is_some_and(Mark::is_absent) {
                         latest.insert((node, row.kind), (index, node, row));
@@ -250,7 +259,7 @@ impl Excerpt {
             _ if words.any(|word| self.values.iter().any(|value| value == word)) => {
                 Relevance::MentionsValue
             }
-            _ if is_warning => Relevance::Warning,
+            _ if is_warning || traces::is_trace(row) => Relevance::Warning,
             Some(Mark::Added) => Relevance::Added,
             None => Relevance::Other,
         };

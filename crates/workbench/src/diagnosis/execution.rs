@@ -1,12 +1,22 @@
 //! The steps of an execution of a test program: its start, its end, and the hosts that exited
-//! in between.
+//! in between. The end of a failed execution gets the stack of its failure.
+
+use std::collections::BTreeSet;
 
 use glomers_check::text;
+use glomers_protocol::NodeId;
+use glomers_world::internal::Frame;
 
+use super::case::Case;
 use super::recording::{Call, Incident, Recording};
 use super::step::{Importance, Step};
+use crate::plan::cases::CaseResult;
 use crate::plan::cluster_file::definition::CHECK;
+use crate::run::servers::stacks::FailureStack;
 use crate::trace::HostEvent;
+use crate::trace::rows::{Mark, Row, RowKind, microseconds};
+use crate::workloads::test_program::completion::failures;
+use crate::workloads::test_program::whole;
 
 /// How many exits get steps.
 const MAX_EXITS: usize = 4;
@@ -32,4 +42,62 @@ pub(super) fn steps(run: &Recording, call: &Call) -> Vec<Step> {
     });
     steps.extend(exits.take(MAX_EXITS).map(Incident::step));
     steps
+}
+
+/// Finds the stack of the failure that a finding quotes, in the log of the test's host.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct StackFinder {
+    host: NodeId,
+    key: u32,
+    /// When the launcher reported the execution, and so logged its stacks.
+    pub(super) reported_us: i64,
+    /// The sequence number of the step at which the execution fails.
+    end: u64,
+    /// Failures with equal messages may have different stacks.
+    stacks: BTreeSet<Vec<Frame>>,
+}
+
+impl StackFinder {
+    /// `None` unless the finding quotes a failure of a test.
+    pub(super) fn new(case: &Case<'_>) -> Option<Self> {
+        let call = case.calls.first().filter(|_| case.question.is_about_test())?;
+        let (end, completion) = call.completion.as_ref()?;
+        let reply = case.run.reply_to(case.run.requests_of(call).next()?)?;
+
+        let sentence = case.question.sentence.lines().next()?;
+        let is_quoted =
+            |it: &CaseResult| !it.message.is_empty() && sentence.ends_with(&it.outcome());
+        let listed = failures(completion, &[]).unwrap_or_default();
+        let quoted = listed.into_iter().chain([whole(completion)]).find(is_quoted)?;
+        Some(Self {
+            host: reply.src.clone(),
+            key: FailureStack::key(quoted.is_named().then_some(&quoted.case), &quoted.message),
+            reported_us: microseconds(reply.sent.time),
+            end: end.sequence,
+            stacks: BTreeSet::new(),
+        })
+    }
+
+    pub(super) fn observe(&mut self, row: &Row) {
+        // Rows and records round their times differently.
+        let is_at_report = row.time_us.is_some_and(|at_us| at_us.abs_diff(self.reported_us) <= 1);
+        if is_at_report
+            && row.kind == RowKind::Log
+            && row.host.as_ref() == Some(&self.host)
+            && !row.mark.is_some_and(Mark::is_absent)
+            && self.stacks.len() < 2
+            && let Some(stack) = FailureStack::parse(&row.text).filter(|it| it.key == self.key)
+        {
+            self.stacks.insert(stack.frames);
+        }
+    }
+
+    /// Gives the step of the failure its stack, if exactly one was found.
+    pub(super) fn add_to(mut self, steps: &mut [Step]) {
+        let step = steps.iter_mut().find(|step| step.is_witness() && step.sequence == self.end);
+        let frames = self.stacks.pop_first().filter(|_| self.stacks.is_empty());
+        if let (Some(step), Some(frames)) = (step, frames) {
+            *step = step.clone().at_frames(frames);
+        }
+    }
 }

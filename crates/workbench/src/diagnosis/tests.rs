@@ -2,6 +2,7 @@
 
 mod counters;
 mod elections;
+mod executions;
 mod faults;
 mod replies;
 mod servers;

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 pub use super::carried::CarriedValue;
 use super::evidence::{Claim, Evidence, EvidenceKind, Suspect};
 use super::excerpt::{Excerpt, Selection};
+use super::execution::StackFinder;
 use super::experiment;
 use super::losses::Losses;
 use super::question::Question;
@@ -73,6 +74,8 @@ pub struct Details {
     excerpt: Option<Excerpt>,
     #[serde(skip)]
     losses: Losses,
+    #[serde(skip)]
+    stack_finder: Option<StackFinder>,
 }
 
 impl Trail {
@@ -95,6 +98,7 @@ impl Trail {
                 suspect: cause.and_then(|cause| cause.suspect.clone()),
                 excerpt: None,
                 losses: Losses::default(),
+                stack_finder: None,
             },
         };
         for (index, found) in evidence.into_iter().enumerate() {
@@ -123,6 +127,11 @@ impl Trail {
 
     pub(super) fn with_losses(mut self, losses: Losses) -> Self {
         self.details.losses = losses;
+        self
+    }
+
+    pub(super) fn with_stack_finder(mut self, finder: Option<StackFinder>) -> Self {
+        self.details.stack_finder = finder;
         self
     }
 
@@ -158,17 +167,28 @@ impl Trail {
     /// Whether [`add_rows`](Self::add_rows) can add anything.
     #[doc(hidden)]
     pub fn takes_rows(&self) -> bool {
-        self.details.excerpt.is_some() || self.details.losses.end().is_some()
+        let Details { excerpt, losses, stack_finder, .. } = &self.details;
+        excerpt.is_some() || losses.end().is_some() || stack_finder.is_some()
     }
 
     /// Like [`add_log_lines`](Self::add_log_lines), from the whole timeline.
     #[doc(hidden)]
     pub fn add_rows(&mut self, rows: &mut dyn Iterator<Item = Row>) {
         let mut losses = mem::take(&mut self.details.losses);
-        let end_us = losses.end().map(|end| microseconds(end) + 1);
-        let mut rows = rows.inspect(|row| losses.observe(row));
+        let mut finder = self.details.stack_finder.take();
+        let reported_us = finder.as_ref().map(|finder| finder.reported_us);
+        let end_us = losses.end().map(microseconds).max(reported_us).map(|end_us| end_us + 1);
+        let mut rows = rows.inspect(|row| {
+            losses.observe(row);
+            if let Some(finder) = &mut finder {
+                finder.observe(row);
+            }
+        });
         self.add_excerpt(&mut rows);
         rows.take_while(|row| end_us.is_some() && row.time_us <= end_us).for_each(drop);
+        if let Some(finder) = finder {
+            finder.add_to(&mut self.steps);
+        }
         for step in losses.into_steps() {
             let index = self
                 .steps

@@ -3,6 +3,7 @@
 
 use std::ops::Range;
 
+use glomers_world::internal::Frame;
 use serde::{Deserialize, Serialize};
 
 /// Follows the name of each group that a case is in, in TAP.
@@ -85,6 +86,9 @@ pub struct Message {
     /// When the runner printed it, if that was before the end of the case.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub at_us: Option<u64>,
+    /// Its stack. The launcher reports it in its log, and not in its reply.
+    #[serde(skip)]
+    pub frames: Vec<Frame>,
 }
 
 /// The names by which a file may refer to a case: with its groups, without them, and as earlier

@@ -17,6 +17,7 @@ use glomers_world::{ConnectionEvent, Side, World};
 
 use super::requests::status::database_error;
 use crate::plan::cluster_file::TEST;
+use crate::run::servers::stacks::FailureStack;
 use crate::text::excerpt;
 use crate::workloads::test_program::CONTAINER_ADVICE;
 
@@ -76,7 +77,7 @@ impl Obstacles {
             }
         });
         world.watch_logs(move |line| {
-            if line.node.as_str() == TEST {
+            if line.node.as_str() == TEST && !FailureStack::is_line(line.text) {
                 let text = line.text.to_ascii_lowercase();
                 let is_error = CONTAINER_ERRORS.iter().any(|error| text.contains(error));
                 of_logs.borrow_mut().mentions_containers |= is_error;

@@ -3,8 +3,14 @@
 //! Every runtime prints one line that names the error, and a stack of mostly indented lines around
 //! it. Logs also contain the messages that a node sent and received, which are never errors,
 //! whatever their payloads say.
+//!
+//! - `frames`: the lines of a trace that are worth quoting;
+//! - `positions`: the files and lines in a trace;
+//! - `stack_trace`: where each trace of a log begins and ends.
 
 mod frames;
+pub(crate) mod positions;
+pub(crate) mod stack_trace;
 
 use std::ops::Range;
 

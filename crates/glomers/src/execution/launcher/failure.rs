@@ -4,13 +4,16 @@
 use std::fmt::Display;
 
 use glomers_protocol::text::shorten;
-use glomers_workbench::internal::failed_test;
+use glomers_workbench::internal::{FailureStack, failed_test};
 use glomers_world::LoggedError;
+use glomers_world::internal::{Frame, StackTrace, printed_frames};
 
 /// How much of a line is quoted.
 const LINE_CHARS: usize = 300;
 /// How many lines are quoted besides the message.
 const CONTEXT_LINES: usize = 3;
+/// A trace that is followed by more lines than a summary has did not end the test.
+const MAX_SUMMARY_LINES: usize = 4;
 
 /// `outcome` and the message on one line, followed by the last lines that name a failed test, or
 /// else by those before the message.
@@ -30,6 +33,29 @@ pub(super) fn describe(outcome: &dyn Display, output: &[String]) -> String {
     let quoted: Vec<_> =
         [&message].into_iter().chain(context).map(|it| shorten(it, LINE_CHARS)).collect();
     format!("{outcome}: {}", quoted.join("\n"))
+}
+
+/// The stack of the message that a `description` from [`describe`] quotes.
+pub(super) fn stack(description: &str, output: &[String]) -> Option<FailureStack> {
+    let summary = description.lines().next()?;
+    let frames = frames(summary, &Vec::from_iter(output.iter().map(String::as_str)));
+    (!frames.is_empty()).then(|| FailureStack::new(None, summary, frames))
+}
+
+fn frames(summary: &str, lines: &[&str]) -> Vec<Frame> {
+    if let Some(marked) = lines.iter().rposition(|line| line.starts_with("E  ")) {
+        // The section of one failure in pytest.
+        let is_title = |line: &&str| line.starts_with('_') && line.contains(char::is_alphanumeric);
+        let start = lines[..marked].iter().rposition(is_title).unwrap_or(0);
+        let rest = lines[marked..].iter().take_while(|line| !line.starts_with(['-', '=']));
+        return printed_frames(&lines[start..marked + rest.count()]);
+    }
+
+    let Some((trace, later_count)) = StackTrace::last_in(lines) else { return Vec::new() };
+    // The summary may have shortened the error, and escaped parts of it.
+    let start = String::from_iter(trace.error.chars().take_while(char::is_ascii).take(60));
+    let is_cause = later_count <= MAX_SUMMARY_LINES && summary.contains(start.trim());
+    if is_cause { trace.frames } else { Vec::new() }
 }
 
 /// The last message of a runner that prints no stack trace: pytest marks its lines with `E`, and Go
@@ -77,6 +103,29 @@ mod tests {
         ] {
             let lines: Vec<String> = output.lines().map(str::to_owned).collect();
             assert_eq!(describe(&"failed", &lines), expected);
+        }
+    }
+
+    #[test]
+    fn only_the_quoted_error_has_a_stack_and_only_if_it_has_ended_the_test() {
+        let traceback = "Traceback (most recent call last):\n  File \"t.py\", line 3\nKeyError: 1";
+        for (output, expected) in [
+            (traceback.to_owned(), &[3][..]),
+            (format!("{traceback}\n\n-----\nRan 1 test in 0.1s\n\nFAILED (errors=1)"), &[3]),
+            (format!("{traceback}{}", "\nretrying".repeat(5)), &[]),
+            (format!("{traceback}\n    a_test.go:7: got 2"), &[]),
+            (
+                "__ a __\nE   no\n\nt.py:1: A\n__ b __\n> f()\nt.py:5: \n_ _ _\nE   no\n\n\
+                 t.py:9: A\n-- Captured stdout --\nu.py:2: up"
+                    .to_owned(),
+                &[9, 5],
+            ),
+        ] {
+            let lines = Vec::from_iter(output.lines().map(str::to_owned));
+            let description = describe(&"failed", &lines);
+            let summary = description.lines().next().unwrap();
+            let frames = frames(summary, &Vec::from_iter(output.lines()));
+            assert_eq!(Vec::from_iter(frames.iter().map(|it| it.line)), expected, "{output}");
         }
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use glomers_protocol::{ErrorCode, RpcError};
 use glomers_workbench::internal::{
-    CASE, CaseRequest, CaseStatus, SuiteEnd, SuiteReport, TERMINATE,
+    CASE, CHECK, CaseRequest, CaseStatus, FailureStack, RUN, SuiteEnd, SuiteReport, TERMINATE,
 };
 use glomers_workbench::plan::span::Span;
 use glomers_workbench::run::servers::{Announcement, ServerCommand};
@@ -18,8 +18,8 @@ use nix::unistd::Pid;
 use serde_json::{Value, json};
 
 use super::cases::{self, Reader, Reports};
-use super::failure;
-use super::process::{Process, announce, log};
+use super::process::{Process, log};
+use super::{failure, stacks};
 use crate::platform::clock::Stopwatch;
 
 /// The tasks of a host.
@@ -116,7 +116,8 @@ impl Tasks {
             Err(error) => {
                 let text = format!("could not execute {}: {error}", command.program.display());
                 log(format!("[{}] {text}\n", command.name).as_bytes());
-                report(&request, &command.name, Some(RpcError::new(ErrorCode::ABORT, text)), None)
+                let error = RpcError::new(ErrorCode::ABORT, text);
+                report(&request, &command.name, Some(error), None, &[])
             }
         }
     }
@@ -144,10 +145,15 @@ impl Execution {
         let timeout = Span(self.timeout());
         self.process.end_line();
         let Process { command, lines, child, cases, .. } = &mut self.process;
+        let mut stacks = Vec::new();
         let mut error = match status {
             Some(status) if status.success() => None,
             Some(status) => {
-                let text = failure::describe(&ExitStatus::from(status), lines.make_contiguous());
+                let output = lines.make_contiguous();
+                let text = failure::describe(&ExitStatus::from(status), output);
+                if [RUN, CHECK].contains(&command.name.as_str()) {
+                    stacks.extend(failure::stack(&text, output));
+                }
                 Some(RpcError::new(ErrorCode::ABORT, text))
             }
             None => {
@@ -171,9 +177,13 @@ impl Execution {
                 Some(_) if reports.lacks_plan => SuiteEnd::Unplanned,
                 Some(_) => SuiteEnd::Complete,
             };
+            // The last trace in the output may be that of any failed case.
+            if reports.cases.iter().any(|case| case.status != CaseStatus::Passed) {
+                stacks = stacks::of_cases(&reports.cases);
+            }
             suite = Some(SuiteReport { cases: reports.cases, elapsed_us, end });
         }
-        report(&self.request, &command.name, error, suite).map(|()| true)
+        report(&self.request, &command.name, error, suite, &stacks).map(|()| true)
     }
 }
 
@@ -196,12 +206,11 @@ fn report(
     task: &str,
     error: Option<RpcError>,
     suite: Option<SuiteReport>,
+    stacks: &[FailureStack],
 ) -> io::Result<()> {
-    announce(if error.is_none() {
-        Announcement::Succeeded(task)
-    } else {
-        Announcement::Failed(task)
-    });
+    // The stacks share the write of the announcement, so that they add no call to the run.
+    let end = if error.is_none() { Announcement::Succeeded } else { Announcement::Failed };
+    log(format!("{}{}\n", stacks::to_log(stacks), end(task)).as_bytes());
     let Some(id) = request["body"].get("msg_id") else { return Ok(()) };
     let mut body = match error {
         Some(error) => json!({ "type": "error", "code": error.code, "text": error.text }),

@@ -120,19 +120,37 @@ public final class GlomersLauncher implements TestExecutionListener {
             text.append(" # SKIP");
         }
         if (isFailure) {
-            text.append("\n  ---\n  message: |-");
+            text.append("\n  ---\n  stack: |-");
+            result.getThrowable().ifPresent(error -> addStack(error, text));
+            text.append("\n  message: |-");
             result.getThrowable().ifPresent(error -> describe(error, text));
             text.append("\n  ...");
         }
         output.print(text.append('\n'));
     }
 
-    /** Adds an error with its causes, and with the failures of later hooks. */
-    private static void describe(Throwable error, StringBuilder text) {
+    /** Adds the calls that have led to an error, beginning with those of its root cause. */
+    private static void addStack(Throwable error, StringBuilder text) {
+        List<Throwable> chain = withCauses(error);
+        Collections.reverse(chain);
+        for (Throwable each : chain) {
+            for (StackTraceElement call : each.getStackTrace()) {
+                text.append("\n    ").append(call);
+            }
+        }
+    }
+
+    private static List<Throwable> withCauses(Throwable error) {
         List<Throwable> chain = new ArrayList<>();
         for (Throwable cause = error; cause != null && !chain.contains(cause); cause = cause.getCause()) {
             chain.add(cause);
         }
+        return chain;
+    }
+
+    /** Adds an error with its causes, and with the failures of later hooks. */
+    private static void describe(Throwable error, StringBuilder text) {
+        List<Throwable> chain = withCauses(error);
         Collections.addAll(chain, error.getSuppressed());
         for (Throwable each : chain) {
             text.append(("\n" + each).replace("\n", "\n    "));

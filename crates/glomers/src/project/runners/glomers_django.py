@@ -22,10 +22,18 @@ def title(test: unittest.TestCase) -> str:
     return re.sub(r"[\\#]", r"\\\g<0>", test.id())
 
 
+def stack(error: Any) -> list[str]:
+    """The calls that have led to an error, the innermost first."""
+    calls = traceback.walk_tb(error[2])
+    return [f"{frame.f_code.co_name} ({frame.f_code.co_filename}:{line})" for frame, line in calls][::-1]
+
+
 class TapResult(unittest.TextTestResult):
     count = 0
     # The errors of the current case. Those of a class or a module arrive outside of any.
     messages: list[str] | None = None
+    # The stack of the first of them.
+    calls: list[str]
 
     def startTest(self, test: unittest.TestCase) -> None:
         super().startTest(test)
@@ -60,6 +68,8 @@ class TapResult(unittest.TextTestResult):
 
     def add_message(self, test: unittest.TestCase, error: Any) -> None:
         lines = "".join(traceback.format_exception_only(error[0], error[1])).splitlines()
+        if not self.messages:
+            self.calls = stack(error)
         if self.messages is None:
             self.report(test, lines, "")
         else:
@@ -68,7 +78,8 @@ class TapResult(unittest.TextTestResult):
     def report(self, test: unittest.TestCase, messages: list[str], directive: str) -> None:
         self.count += 1
         if messages:
-            block = ["  ---", "  message: |-", *(f"    {line}" for line in messages), "  ..."]
+            block = ["  ---", "  stack: |-", *(f"    {call}" for call in self.calls)]
+            block += ["  message: |-", *(f"    {line}" for line in messages), "  ..."]
             emit(f"not ok {self.count} - {title(test)}", *block)
         else:
             emit(f"ok {self.count} - {title(test)}{directive}")

@@ -19,7 +19,8 @@ module GlomersReporter
       GlomersTap.pass(name)
     else
       errors = result.failures.map(&:error)
-      GlomersTap.fail(name, errors.map { |error| "#{error.class}: #{error.message}" }.join("\n"))
+      message = errors.map { |error| "#{error.class}: #{error.message}" }.join("\n")
+      GlomersTap.fail(name, message, errors.first&.backtrace)
     end
     super
   end

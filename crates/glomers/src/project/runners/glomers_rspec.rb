@@ -30,7 +30,8 @@ class GlomersFormatter
   def example_failed(notification)
     error = notification.exception
     errors = error.respond_to?(:all_exceptions) ? error.all_exceptions : [error]
-    GlomersTap.fail(@name, errors.map { |each| "#{each.class}: #{each.message.strip}" }.join("\n"))
+    message = errors.map { |each| "#{each.class}: #{each.message.strip}" }.join("\n")
+    GlomersTap.fail(@name, message, errors.first&.backtrace)
   end
 
   def message(notification)

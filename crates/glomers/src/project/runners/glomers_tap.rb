@@ -18,9 +18,11 @@ module GlomersTap
       pass(name, " # SKIP")
     end
 
-    def fail(name, message)
+    def fail(name, message, backtrace = nil)
+      stack = Array(backtrace).map { |call| "    #{call.scrub}\n" }.join
       lines = message.scrub.strip.gsub(/^/, "    ")
-      OUTPUT.write("\nnot ok #{@count += 1} - #{title(name)}\n  ---\n  message: |-\n#{lines}\n  ...\n")
+      block = "  ---\n  stack: |-\n#{stack}  message: |-\n#{lines}\n  ...\n"
+      OUTPUT.write("\nnot ok #{@count += 1} - #{title(name)}\n#{block}")
     end
 
     def finish

@@ -48,6 +48,21 @@ impl Assertion {
         (kept + rest).into()
     }
 
+    /// The first line of a message that has more than a source position. If that line only
+    /// introduces the next ones, as `Not equal:` does in testify, they follow it.
+    pub(crate) fn headline(text: &str) -> String {
+        const MAX_DETAILS: usize = 2;
+        let is_position = |line: &str| find_position(line) == Some(0..line.len());
+        let lines = text.lines().map(str::trim);
+        let mut lines = lines.skip_while(|line| line.is_empty() || is_position(line));
+        let Some(first) = lines.next() else { return text.trim().replace('\n', " ") };
+
+        let count = if first.ends_with(':') { MAX_DETAILS } else { 0 };
+        let details = lines.filter(|line| !line.is_empty());
+        let details = details.take_while(|line| !line.starts_with("Test:")).take(count);
+        Vec::from_iter([first].into_iter().chain(details)).join(" ")
+    }
+
     /// What its text is in any seed.
     pub(crate) fn template(&self) -> Template {
         self.learned.clone().unwrap_or_else(|| self.literal())
@@ -119,6 +134,20 @@ mod tests {
         ] {
             let assertion = Assertion::new(text, Path::new("/src/shop/tests"));
             assert_eq!(assertion.literal().as_str(), expected);
+        }
+    }
+
+    #[test]
+    fn a_headline_has_more_than_a_position() {
+        for (text, expected) in [
+            ("a_test.go:7: got 2\nnot 1", "a_test.go:7: got 2"),
+            ("a_test.go:7:\nShould be true\nTest: TestA", "Should be true"),
+            ("a_test.go:7:\nReceived an error:\nEOF\nTest: TestA", "Received an error: EOF"),
+            ("a_test.go:7:\nNot equal:\nwant: 1\ngot: 2\n\nDiff:", "Not equal: want: 1 got: 2"),
+            ("src/a.rs:3:5:\nno room", "no room"),
+            ("a_test.go:7:", "a_test.go:7:"),
+        ] {
+            assert_eq!(Assertion::headline(text), expected);
         }
     }
 }

@@ -76,11 +76,11 @@ pub(crate) const SETUP: &str = "setup";
 /// The task that runs before the first run, and whose changes of the stores are kept.
 pub const MIGRATE: &str = "migrate";
 /// The task that runs under faults.
-pub(crate) const RUN: &str = "run";
+pub const RUN: &str = "run";
 /// The task that runs one of its cases instead.
 pub const CASE: &str = "case";
 /// The task that runs after the faults have healed.
-pub(crate) const CHECK: &str = "check";
+pub const CHECK: &str = "check";
 
 /// The task that prints a store's data. No server has a dot in its name.
 pub const STATE: &str = "data.state";

@@ -27,7 +27,7 @@ pub(crate) fn begins_message(text: &str) -> bool {
 }
 
 /// Splits a line after the server's name in brackets, if it has one.
-fn split_name(text: &str) -> (&str, &str) {
+pub(crate) fn split_name(text: &str) -> (&str, &str) {
     let is_name = |end: &usize| text.starts_with('[') && !text[..*end].contains([' ', ':']);
     text.split_at(text.find("] ").filter(is_name).map_or(0, |end| end + 2))
 }

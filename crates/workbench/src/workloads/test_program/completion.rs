@@ -80,7 +80,7 @@ pub(crate) fn failures_entry<'a>(failures: impl Iterator<Item = &'a CaseResult>)
 
 /// The failures of an execution, with the rulings of its run. `None` if it has none, and before
 /// revision 6.
-pub(super) fn failures(completion: &Operation, rulings: &[Ruling]) -> Option<Vec<CaseResult>> {
+pub(crate) fn failures(completion: &Operation, rulings: &[Ruling]) -> Option<Vec<CaseResult>> {
     let listed = completion.get(FAILURES).and_then(Value::as_sequence).unwrap_or_default();
     let mut results: Vec<CaseResult> =
         listed.iter().map(|row| failure(row, completion)).collect::<Option<_>>()?;

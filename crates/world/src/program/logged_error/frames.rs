@@ -28,7 +28,6 @@ pub(super) fn own_frames(trace: &[&str]) -> Vec<String> {
     let mut rest = trace.iter().copied().peekable();
     while let Some(line) = rest.next() {
         let words = line.trim();
-        let is_library = |frame: &str| LIBRARIES.iter().any(|part| frame.contains(part));
         let is_call = words.ends_with(')') || words.starts_with("created by ");
         let is_go_file =
             |next: &&str| is_indented(next) && next.contains(".go:") && !is_frame(next);
@@ -57,6 +56,10 @@ pub(super) fn own_frames(trace: &[&str]) -> Vec<String> {
         lines.retain(|(_, is_library)| *is_library != Some(true));
     }
     lines.into_iter().map(|(line, _)| line).collect()
+}
+
+pub(super) fn is_library(frame: &str) -> bool {
+    LIBRARIES.iter().any(|part| frame.contains(part))
 }
 
 fn is_frame(line: &str) -> bool {

@@ -1,3 +1,5 @@
+use glomers_lockstep::internal::frames::Frame;
+
 use super::*;
 use crate::program::exit::stderr_tail;
 
@@ -69,6 +71,14 @@ const CRASHES: [(&str, &str); 13] = [
         "WARNING: ThreadSanitizer: data race (pid=7)",
     ),
 ];
+
+pub(super) fn listed(frames: &[Frame]) -> String {
+    let text = |Frame { file, line, function }: &Frame| match function {
+        Some(function) => format!("{file}:{line} {function}"),
+        None => format!("{file}:{line}"),
+    };
+    Vec::from_iter(frames.iter().map(text)).join(", ")
+}
 
 /// Logged messages whose payloads look like errors.
 fn noise(line_count: usize) -> String {

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use glomers_workbench::internal::{CaseReport, CaseStatus, Message};
-use glomers_world::internal::Secrets;
+use glomers_world::internal::{Secrets, printed_frames};
 use jiff::Timestamp;
 use roxmltree::{Document, Node};
 
@@ -204,10 +204,14 @@ impl File<'_> {
         let summarized = Vec::from_iter(summarized.into_iter().flat_map(|text| text.lines()));
         let mut exceptions = body.split("\n\tSuppressed: ");
         let title = if title.trim().is_empty() && body.trim().is_empty() { &kind } else { &title };
-        let first = text::message(&whole_text(title, exceptions.next().unwrap_or("")), &summarized);
+        let own = exceptions.next().unwrap_or("");
+        let first = Message {
+            frames: printed_frames(&Vec::from_iter(own.lines())),
+            ..text::message(&whole_text(title, own), &summarized)
+        };
         let suppressed = exceptions.map(|exception| {
             let lines = Vec::from_iter(exception.lines());
-            text::message(&lines, &lines)
+            Message { frames: printed_frames(&lines), ..text::message(&lines, &lines) }
         });
         [first].into_iter().chain(suppressed).collect()
     }

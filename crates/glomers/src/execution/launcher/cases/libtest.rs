@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use glomers_workbench::internal::{CaseReport, CaseStatus, Message};
+use glomers_world::internal::printed_frames;
 
 use super::reports::Reports;
 use super::text::{self, Block};
@@ -143,6 +144,9 @@ fn announcement(line: &str) -> Option<(&str, &str)> {
 fn message(lines: &[&str]) -> Message {
     let is_panic = |line: &str| line.starts_with("thread '") && line.contains(" panicked at ");
     let start = lines.iter().rposition(|line| is_panic(line) || line.starts_with("Error: "));
+    let panic = start.filter(|start| is_panic(lines[*start]));
+    let frames = panic.map(|start| printed_frames(&lines[start..])).unwrap_or_default();
+
     let lines = lines[start.unwrap_or(0)..].iter().copied();
     let lines =
         lines.take_while(|line| *line != "stack backtrace:" && !line.starts_with("note: run with"));
@@ -150,5 +154,5 @@ fn message(lines: &[&str]) -> Message {
         Some((_, position)) if is_panic(line) => position,
         _ => line,
     }));
-    text::message(&lines, &lines)
+    Message { frames, ..text::message(&lines, &lines) }
 }

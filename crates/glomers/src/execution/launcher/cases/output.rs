@@ -77,6 +77,7 @@ impl Output {
         let mut reports = mem::take(&mut self.formats).finish(now_us);
         if let Some(Suite { name, start_us, last_lines }) = self.suite.take() {
             reports.qualify(&name);
+            add_go_folder(&mut reports, &name);
             let is_explained = reports.cases.iter().any(|case| case.status != CaseStatus::Passed);
             if let Some(status) = error_status.filter(|_| !is_explained) {
                 let outcome = format!("exited with status {status}:");
@@ -92,6 +93,17 @@ impl Output {
             }
         }
         self.reports.append(reports);
+    }
+}
+
+/// Go prints the names of its files without their folder, after which their suite is named. A name
+/// without a slash may instead be that of the module, whose folder is unknown.
+fn add_go_folder(reports: &mut Reports, suite: &str) {
+    let messages = reports.cases.iter_mut().flat_map(|case| &mut case.messages);
+    for frame in messages.flat_map(|message| &mut message.frames) {
+        if suite.contains('/') && frame.file.ends_with("_test.go") && !frame.file.contains('/') {
+            frame.file = format!("{suite}/{}", frame.file);
+        }
     }
 }
 

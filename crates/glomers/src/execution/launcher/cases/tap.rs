@@ -4,6 +4,7 @@
 use std::ops::Range;
 
 use glomers_workbench::internal::{CaseReport, CaseStatus, Message};
+use glomers_world::internal::{Frame, frame_at, printed_frames};
 
 use super::reports::Reports;
 use super::text::{self, Block, indentation};
@@ -301,7 +302,8 @@ impl Case {
             Some(CaseStatus::Passed) | None => return,
             Some(failed) => {
                 let parse = if has_failed_subtest { group_message } else { case_message };
-                let message = diagnostics.into_message(parse);
+                let message = diagnostics
+                    .into_message(|lines| Message { frames: frames(lines), ..parse(lines) });
                 if has_failed_subtest && message.text.is_empty() {
                     return;
                 }
@@ -364,6 +366,34 @@ fn group_message(lines: &[&str]) -> Message {
         Some(comment_message(lines)).filter(|message| !message.text.starts_with("Failed test"))
     };
     message.unwrap_or_else(text::no_message)
+}
+
+/// The key `stack` of a YAML block, or else its key `at`, or else the stack within the message.
+fn frames(lines: &[&str]) -> Vec<Frame> {
+    // Other output may follow the diagnostics.
+    let is_own = |line: &&&str| line.is_empty() || line.starts_with([' ', '#']);
+    let own = &lines[..lines.iter().take_while(is_own).count()];
+    let Some(start) = own.first().filter(|first| first.trim() == "---") else {
+        return printed_frames(own);
+    };
+
+    // A quoted message may have lines without indentation.
+    let block = &lines[..lines.iter().take_while(|line| line.trim() != "...").count()];
+    let find = |key: &str| {
+        let is_key =
+            |line: &&str| indentation(line) == indentation(start) && line.trim().starts_with(key);
+        block.iter().position(is_key).map(|index| split_entry(&block[index..]).0)
+    };
+    if let Some(stack) = find("stack:") {
+        let calls = stack[1..].iter().map(|call| call.trim().trim_start_matches("at "));
+        let calls = Vec::from_iter(calls.map(|call| format!("  at {call}")));
+        printed_frames(&Vec::from_iter(calls.iter().map(String::as_str)))
+    } else if let Some(at) = find("at:") {
+        let position = at[0].trim().trim_start_matches("at:").trim_matches([' ', '"', '\'']);
+        Vec::from_iter(frame_at(position))
+    } else {
+        printed_frames(block)
+    }
 }
 
 /// The key `error` or `message` of a YAML block, followed by keys such as `expected`.

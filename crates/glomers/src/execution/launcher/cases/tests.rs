@@ -4,6 +4,7 @@ use std::fmt::Write;
 use std::ops::Range;
 
 use glomers_workbench::internal::{CaseReport, CaseStatus};
+use glomers_world::internal::Frame;
 use insta::assert_snapshot;
 
 use super::junit::Period;
@@ -49,6 +50,10 @@ fn listing(reports: &Reports) -> String {
             writeln!(listing, "  {}", message.summary).unwrap();
             if !message.text.split_whitespace().eq(message.summary.split_whitespace()) {
                 writeln!(listing, "    text: {:?}", message.text).unwrap();
+            }
+            for Frame { file, line, function } in &message.frames {
+                let function = function.as_ref().map(|it| format!(" in {it}")).unwrap_or_default();
+                writeln!(listing, "    at {file}:{line}{function}").unwrap();
             }
         }
     }
@@ -244,6 +249,7 @@ fn go_has_subtests_parallel_tests_and_testify() {
         (Some("a_test.go:4"), Some(5 * SECOND))
     );
     assert!(reports.cases[2].messages[0].text.ends_with("for Ann"));
+    assert_eq!(reports.cases[2].messages[0].frames[0].file, "/b_test.go");
 }
 
 #[test]
@@ -259,6 +265,15 @@ fn go_reports_each_entry_with_a_case_that_counts() {
     let quoting = "=== RUN   A\n    a.go:1: --- FAIL: A\n        --- FAIL: B\n--- PASS: A";
     assert_eq!(listing(&printed(quoting)), "Passed A\n  a.go:1: --- FAIL: A --- FAIL: B\n");
     assert_eq!(first_text(&printed("--- FAIL: Example\ngot:\n2\nFAIL")), "got:\n2");
+}
+
+#[test]
+fn an_entry_of_go_has_a_frame_only_in_a_file_of_tests() {
+    let output = "=== SUITE BEGIN a/b\n--- FAIL: A\n    logger.go:1: x\n    b_test.go:2: y";
+    assert_eq!(
+        listing(&printed(output)),
+        "Failed a/b › A\n  logger.go:1: x\n  b_test.go:2: y\n    at a/b/b_test.go:2\n"
+    );
 }
 
 #[test]

@@ -110,9 +110,13 @@ impl Block {
         }
     }
 
+    pub(super) fn lines(&self) -> Vec<&str> {
+        self.text.lines().collect()
+    }
+
     /// The message that `parse` finds in its lines.
     pub(super) fn into_message(self, parse: impl FnOnce(&[&str]) -> Message) -> Message {
-        let mut message = parse(&Vec::from_iter(self.text.lines()));
+        let mut message = parse(&self.lines());
         message.text.extend(self.omission.map(|omission| format!(" {}", omission.note())));
         message
     }

@@ -7,6 +7,7 @@ use glomers_world::{MessageEnd, MessageEvent, World};
 
 use super::TriggerEvent;
 use crate::run::requests::{self, Decoder, Entry};
+use crate::run::servers::stacks::FailureStack;
 
 /// Something that a host has just done.
 #[derive(Clone, Copy)]
@@ -35,7 +36,11 @@ impl Event<'_> {
         requests::watch(world, decoder, move |entry| {
             see_request(entry.sender(), Event::Request(entry));
         });
-        world.watch_logs(move |line| see_log(line.node, Event::Log(line.text)));
+        world.watch_logs(move |line| {
+            if !FailureStack::is_line(line.text) {
+                see_log(line.node, Event::Log(line.text));
+            }
+        });
     }
 
     /// Whether a trigger of its host waits for it.

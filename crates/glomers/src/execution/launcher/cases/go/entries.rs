@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use glomers_workbench::internal::Message;
+use glomers_world::internal::{Frame, frame_at, printed_frames};
 
 use crate::execution::launcher::cases::text::{self, Block, Omission};
 
@@ -21,6 +22,8 @@ pub(super) struct Entries {
     open: Option<(Block, Option<u64>)>,
     by_position: BTreeMap<Option<String>, Series>,
     count: usize,
+    /// What has followed the last entry, if that is a panic.
+    panic_stack: Option<Block>,
 }
 
 /// The entries from one position, each with its index among all entries.
@@ -40,6 +43,7 @@ impl Entries {
 
     pub(super) fn begin(&mut self, line: &str, at_us: Option<u64>) {
         self.end();
+        self.panic_stack = position(line).is_none().then(Block::default);
         let mut block = Block::default();
         block.push(line);
         self.open = Some((block, at_us));
@@ -49,6 +53,14 @@ impl Entries {
     pub(super) fn extend(&mut self, line: &str) -> bool {
         let open = self.open.as_mut().filter(|_| line.starts_with("     "));
         open.map(|(block, _)| block.push(line)).is_some()
+    }
+
+    /// Reads a line that is no part of an entry.
+    pub(super) fn read_other(&mut self, line: &str) {
+        self.end();
+        if let Some(stack) = &mut self.panic_stack {
+            stack.push(line);
+        }
     }
 
     pub(super) fn end(&mut self) {
@@ -66,6 +78,9 @@ impl Entries {
                 entry.text = format!("{} {}", entry.text, omission.note());
             }
             messages.extend(first.into_iter().chain(middle).chain(last));
+        }
+        if let (Some(panic), Some(stack)) = (messages.values_mut().last(), self.panic_stack) {
+            panic.frames = printed_frames(&stack.lines());
         }
         messages.into_values().collect()
     }
@@ -104,6 +119,19 @@ fn parse(lines: &[&str]) -> Message {
     }
     Message {
         logged_from: position(lines[0]).map(str::to_owned),
+        frames: frames(lines),
         ..text::message(&text, &summarized)
+    }
+}
+
+/// The stack that testify adds to an entry, or else the entry's own position. That has no folder,
+/// so only a file of tests is known not to be a library's.
+fn frames(lines: &[&str]) -> Vec<Frame> {
+    let is_identified = |it: &Frame| it.file.starts_with('/') || it.file.ends_with("_test.go");
+    let own = position(lines[0]).and_then(frame_at).filter(is_identified);
+    let has_trace = lines.get(1).is_some_and(|line| line.trim().starts_with("Error Trace:"));
+    match own {
+        Some(own) if !has_trace => vec![own],
+        _ => printed_frames(lines),
     }
 }

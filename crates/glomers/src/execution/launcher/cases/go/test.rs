@@ -141,7 +141,7 @@ impl Case {
     /// Reads a line that begins no entry.
     pub(super) fn read(&mut self, line: &str) {
         if !self.entries.extend(line) {
-            self.entries.end();
+            self.entries.read_other(line);
             if self.state == State::Failed {
                 self.trailer.push(line);
             }

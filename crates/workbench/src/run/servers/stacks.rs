@@ -1,0 +1,53 @@
+//! The line by which the launcher reports where a test has failed.
+//!
+//! It goes to the log, because the launcher's reply is in the journal. There, the paths of a
+//! checkout and the numbers of its lines would be a part of the trace hash.
+
+use std::fmt;
+
+use glomers_protocol::text::escape_document;
+use glomers_world::internal::Frame;
+
+use super::logs::LAUNCHER_PREFIX;
+use crate::plan::service::stable_hash;
+
+const OPENING: &str = "stack of failure ";
+
+/// The stack of one failure of a test. It displays as a line of the launcher.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct FailureStack {
+    pub(crate) key: u32,
+    pub(crate) frames: Vec<Frame>,
+}
+
+impl FailureStack {
+    /// `case` is `None` for an execution as a whole. `summary` is its message on one line.
+    pub fn new(case: Option<&str>, summary: &str, frames: Vec<Frame>) -> Self {
+        Self { key: Self::key(case, summary), frames }
+    }
+
+    /// Identifies a failure within its execution.
+    pub(crate) fn key(case: Option<&str>, summary: &str) -> u32 {
+        stable_hash(&format!("{}\n{summary}", case.unwrap_or_default()))
+    }
+
+    /// Whether a line of a log is such a report. Nothing that affects a run may depend on one.
+    pub(crate) fn is_line(line: &str) -> bool {
+        line.strip_prefix(LAUNCHER_PREFIX).is_some_and(|rest| rest.starts_with(OPENING))
+    }
+
+    pub(crate) fn parse(line: &str) -> Option<Self> {
+        let rest = line.strip_prefix(LAUNCHER_PREFIX)?.strip_prefix(OPENING)?;
+        let (key, frames) = rest.split_once(": ")?;
+        let key = u32::from_str_radix(key, 16).ok()?;
+        Some(Self { key, frames: serde_json::from_str(frames).ok()? })
+    }
+}
+
+impl fmt::Display for FailureStack {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let frames = serde_json::to_string(&self.frames).map_err(|_| fmt::Error)?;
+        let frames = escape_document(&frames);
+        write!(formatter, "{LAUNCHER_PREFIX}{OPENING}{:08x}: {frames}", self.key)
+    }
+}
