@@ -24,7 +24,7 @@ fn a_node_that_never_syncs_is_killed_and_keeps_its_files() {
 #[test]
 #[ignore = "takes long"]
 fn one_write_fails() {
-    finds("ignores-write-errors", &["fail write", "db is killed"]);
+    finds("ignores-write-errors", &["one write fails on db", "db is killed"]);
 }
 
 #[test]

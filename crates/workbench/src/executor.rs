@@ -23,6 +23,7 @@ use glomers_world::bind_worker_thread;
 pub use self::job::{Finished, Job};
 use self::progress::Progress;
 use crate::plan::Plan;
+use crate::plan::test::Intervention;
 pub use crate::run::cancel::Cancel;
 use crate::run::cluster::Hosting;
 use crate::run::{PlanError, RunError};
@@ -141,10 +142,12 @@ impl<'a> Executor<'a> {
             bind_worker_thread(worker);
         }
 
+        // The judge holds or cuts short the test of a control run, so its verdict says nothing.
+        let is_control = job.plan().test_rules.intervention != Intervention::default();
         self.progress.begin_run();
         let result = job.run(self.mode, hosting, &self.cancel);
         let has_failed = |run: &Finished| run.conclusion.validity != Validity::Valid;
-        self.progress.end_run(result.as_ref().is_ok_and(has_failed));
+        self.progress.end_run(!is_control && result.as_ref().is_ok_and(has_failed));
         result
     }
 

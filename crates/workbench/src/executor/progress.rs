@@ -37,7 +37,7 @@ pub struct Activity<'a> {
     pub task: &'a Task,
     /// Its number in that task, from 1.
     pub run: u64,
-    /// Whether an earlier run of that task was not valid.
+    /// Whether an earlier run of that task was not valid, other than a control run.
     pub follows_failure: bool,
 }
 

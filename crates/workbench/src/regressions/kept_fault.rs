@@ -6,7 +6,7 @@
 //! Each request costs several runs. If the kept one occurs as often as it did, its count still
 //! selects it, and the test skips the requests that only repeat an earlier one.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
@@ -74,8 +74,11 @@ struct Situation<'a> {
     hosts: [&'a NodeId; 2],
     name: &'a str,
     statement: Option<StatementDigest>,
-    /// The names of the sender's previous and next requests, and of the last one that it received.
-    neighbors: [Option<&'a str>; 3],
+    /// The name of the last request that its sender received.
+    cause: Option<&'a str>,
+    /// If it has the kept words or causes a sync, the names of the sender's previous and next
+    /// requests. A commit is known only by them.
+    neighbors: Option<[Option<&'a str>; 2]>,
     /// If it has the kept words, the hashes of its values, and of those that its sender received.
     /// The test may check only one of several accounts.
     values: Option<(u64, Option<u64>)>,
@@ -199,13 +202,11 @@ impl KeptFault {
         let original = original.filter(|index| events.contains(index));
 
         // Once the count has changed, the bug may be at any one of several equal requests.
-        let mut candidates = events.to_vec();
         let is_in_place = self.occurrences == Some(counted.len() as u64);
-        if let Some(original) = original.filter(|_| is_in_place) {
-            let situation = |index: usize| self.situation(&entries[index], &account.exchanges);
-            let mut seen = BTreeSet::from_iter(situation(original));
-            candidates.retain(|&index| situation(index).is_none_or(|new| seen.insert(new)));
-        }
+        let candidates = match original {
+            Some(original) if is_in_place => self.without_repetitions(events, original, account),
+            _ => events.to_vec(),
+        };
 
         let mut by_name = BTreeMap::<_, Vec<usize>>::new();
         for index in candidates {
@@ -221,6 +222,29 @@ impl KeptFault {
         chosen
     }
 
+    /// One event of each situation: the `original`, or else the middle one, as in a sweep.
+    fn without_repetitions(
+        &self,
+        events: &[usize],
+        original: usize,
+        account: &Account,
+    ) -> Vec<usize> {
+        let mut distinct = Vec::new();
+        let mut groups = BTreeMap::<_, Vec<usize>>::new();
+        for &index in events {
+            match self.situation(&account.requests[index], &account.exchanges) {
+                Some(situation) => groups.entry(situation).or_default().push(index),
+                None => distinct.push(index),
+            }
+        }
+        for group in groups.into_values() {
+            let middle = group[(group.len() - 1) / 2];
+            distinct.push(if group.contains(&original) { original } else { middle });
+        }
+        distinct.sort_unstable();
+        distinct
+    }
+
     /// That of a request, or of the request that a reply answers. `None` for a sync or a datagram.
     fn situation<'a>(&self, entry: &Entry, exchanges: &'a [Exchange]) -> Option<Situation<'a>> {
         if entry.kind != PointKind::Request {
@@ -233,17 +257,20 @@ impl KeptFault {
         };
         let index = exchanges.iter().rposition(is_own)?;
         let (earlier, later) = (&exchanges[..index], &exchanges[index + 1..]);
-        let Exchange { request, digest, .. } = &exchanges[index];
+        let Exchange { request, digest, synced_at, .. } = &exchanges[index];
 
         let previous = earlier.iter().rfind(|other| other.request.src == request.src);
         let next = later.iter().find(|other| other.request.src == request.src);
         let received = earlier.iter().rfind(|other| other.request.dest == request.src);
+        let name = |exchange: Option<&'a Exchange>| Some(exchange?.request.name.as_str());
+        let is_kept = self.has_kept_words(entry);
         Some(Situation {
             hosts: [&request.src, &request.dest],
             name: &request.name,
             statement: request.content.statement,
-            neighbors: [previous, next, received].map(|other| Some(other?.request.name.as_str())),
-            values: self.has_kept_words(entry).then_some((*digest, received.map(|it| it.digest))),
+            cause: name(received),
+            neighbors: (is_kept || synced_at.is_some()).then(|| [previous, next].map(name)),
+            values: is_kept.then_some((*digest, received.map(|it| it.digest))),
         })
     }
 

@@ -1,5 +1,6 @@
 //! `glomers sweep`: one test, many seeds, all CPUs.
 
+mod account;
 mod budget;
 mod ending;
 mod examples;
@@ -10,6 +11,7 @@ mod report;
 mod run;
 pub(super) mod summary;
 mod suspects;
+mod totals;
 
 use std::collections::BTreeSet;
 use std::num::NonZero;

@@ -179,7 +179,8 @@ impl Watcher for RunProgress {
             text += &format!("; {}", count(findings, "finding"));
         }
         // An estimate may have run out.
-        if let Some(left) = left.and_then(|left| left.checked_sub(now - status.updated)) {
+        let since_update = now.saturating_sub(status.updated);
+        if let Some(left) = left.and_then(|left| left.checked_sub(since_update)) {
             text += &format!("; {} left", rough_time(left));
         }
         let text = escape(&text);
