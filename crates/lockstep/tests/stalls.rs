@@ -2,10 +2,11 @@
 
 use std::collections::VecDeque;
 
+use glomers_lockstep::internal::frames::ReadsStacks;
 use glomers_lockstep::internal::stalls::{Point, Restriction, Search, Site, Stalling};
 use glomers_lockstep::{Output, Process, Program};
 
-use crate::support::{compile, within_limit};
+use crate::support::{compile, is_installed, within_limit};
 
 const TOTAL: &str = "600";
 const STALL_NS: u64 = 2_000_000;
@@ -114,6 +115,35 @@ fn a_planned_stall_holds_a_thread_before_its_call() {
         let run = run(&adder("logged", "", 0), Search::Off, &[(10_000_000, site)]);
         // The other thread adds twice during the stall.
         assert_eq!((run.total.as_str(), run.stalls.len()), ("598", 1));
+    });
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_stall_in_python_has_its_line_apart_from_the_location() {
+    const SCRIPT: &str =
+        "def save(path):\n    open(path, 'w').write('x')\nsave(__file__ + '.txt')\n";
+    if !is_installed("python3", "--version") {
+        return;
+    }
+    within_limit(|| {
+        let directory = tempfile::tempdir().unwrap();
+        let script = directory.path().join("node.py");
+        std::fs::write(&script, SCRIPT).unwrap();
+        let program = Program::new("python3").argument(script).stalling(Stalling::AtCalls, false);
+        let [plain, with_stack] = [false, true].map(|reads_stacks| {
+            let mut process = Process::start(&program).unwrap();
+            if reads_stacks {
+                process.read_stacks();
+            }
+            process.plan_stall(Site::from("write(node.py.txt)".parse::<Point>().unwrap()));
+            while let Some(now_ns) = process.deadline_ns() {
+                process.step(now_ns, b"", &mut Output::default()).unwrap();
+            }
+            process.take_stalls().remove(0)
+        });
+        assert_eq!(Vec::from_iter(with_stack.frames.iter().map(|frame| frame.line)), [2, 3]);
+        assert_eq!((plain.location, plain.frames), (with_stack.location, Vec::new()));
     });
 }
 

@@ -31,6 +31,7 @@ mod losses;
 mod question;
 mod reach;
 mod recording;
+pub(crate) mod stall_frames;
 mod step;
 mod store;
 mod story;

@@ -5,6 +5,7 @@ mod faults;
 mod loopback;
 mod machines;
 mod options;
+mod stacks;
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -1,10 +1,11 @@
-//! Replays a failed run to read the stacks of its senders. The other runs of a search, which no
-//! report explains, then don't pay for them.
+//! Replays a failed run to read the stacks of the threads that have sent requests or stalled. The
+//! other runs of a search, which no report explains, then don't pay for them.
 
 use std::io;
 use std::path::Path;
 
 use glomers_workbench::executor::{Executor, Job};
+use glomers_workbench::internal::has_stalls;
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::verdict::Conclusion;
 use glomers_world::HAS_SUPERVISOR;
@@ -20,8 +21,9 @@ pub(super) fn add_stacks(
     conclusion: &Conclusion,
     executor: &Executor<'_>,
 ) -> io::Result<()> {
-    let names_requests = plan.has_test() && conclusion.trail.is_some();
-    if !HAS_SUPERVISOR || !names_requests || has_no_source_lines(directory) {
+    let has_senders = plan.has_test() && !has_no_source_lines(directory);
+    let is_useful = conclusion.trail.is_some() && (has_senders || has_stalls(conclusion));
+    if !HAS_SUPERVISOR || !is_useful {
         return Ok(());
     }
     let mut job = Job::new(plan);

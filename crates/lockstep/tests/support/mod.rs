@@ -16,8 +16,8 @@ use glomers_lockstep::{Counters, Notice, Output, Process, Program, StepError};
 pub(crate) use self::container::enter_container;
 pub(crate) use self::oracle::differences;
 pub(crate) use self::programs::{
-    behavior, compile, go_program, is_installed, output_of, race, ran_in_own_process, source,
-    static_behavior, try_compile, waiting,
+    behavior, build_once, compile, go_program, is_installed, output_of, race, ran_in_own_process,
+    source, static_behavior, try_compile, waiting,
 };
 pub(crate) use self::user::{become_ordinary_user, is_root};
 

@@ -94,7 +94,7 @@ pub(crate) fn race(language: &str) -> Option<Program> {
 
 /// The output with this name, or `None` if the compiler failed. The first caller runs the
 /// compiler, and the others wait for it.
-fn build_once(
+pub(crate) fn build_once(
     name: &str,
     compiler: &str,
     add_arguments: impl FnOnce(&mut Command, &Path),

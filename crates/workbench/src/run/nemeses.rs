@@ -39,7 +39,7 @@ mod schedule;
 pub mod script;
 mod slow;
 mod stages;
-mod stall;
+pub(crate) mod stall;
 mod syncs;
 mod targets;
 mod watcher;

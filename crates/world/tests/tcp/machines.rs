@@ -24,7 +24,8 @@ static PEER: LazyLock<(TempDir, PathBuf)> = LazyLock::new(|| {
     let directory = tempfile::tempdir().expect("a temporary directory can be made");
     let program = directory.path().join("peer");
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/tcp/peer.c");
-    let compiler = fork_lock::spawn(Command::new("cc").arg("-o").arg(&program).arg(source));
+    let compiler =
+        fork_lock::spawn(Command::new("cc").args(["-g", "-o"]).arg(&program).arg(source));
     let status = compiler.and_then(|mut compiler| compiler.wait());
     assert!(status.expect("these tests need a C compiler: install `cc`").success());
     (directory, program)
