@@ -7,7 +7,7 @@ pub use crate::plan::cluster_file::TEST;
 pub use crate::plan::cluster_file::accepted::Accepted;
 pub use crate::plan::cluster_file::case_placeholder::CasePlaceholder;
 pub use crate::plan::cluster_file::definition::{CASE, CHECK, MIGRATE, RUN, STATE};
-pub use crate::plan::cluster_file::parse::port_pair;
+pub use crate::plan::cluster_file::parse::{is_reserved_name, port_pair};
 pub use crate::plan::cluster_file::template::escape_placeholders;
 pub use crate::plan::cluster_file::variables::{
     Variables, interpolate, read_env_file, split_reference,

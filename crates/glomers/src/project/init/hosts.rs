@@ -3,15 +3,11 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use glomers_workbench::internal::Variables;
+use glomers_workbench::internal::{Variables, is_reserved_name};
 
 use super::service::Service;
 use crate::project::paths;
 use crate::project::servers::{self, Flavor, Server};
-
-/// These names have another meaning in a cluster file.
-const RESERVED_NAMES: [&str; 7] =
-    ["test", "setup", "localhost", "all", "others", "nobody", "glomers"];
 
 /// A table `[host.NAME]`. Paths start at the cluster file.
 #[derive(Debug, Clone)]
@@ -62,8 +58,7 @@ pub(super) fn of_drivers(manifests: &str) -> Vec<Host> {
 /// The nearest name that a host may have.
 pub(super) fn host_name(name: &str) -> String {
     let name = name.replace(|it: char| !it.is_ascii_alphanumeric() && it != '_', "-");
-    let is_reserved = RESERVED_NAMES.contains(&name.as_str()) || name.ends_with("-client");
-    if is_reserved { name + "-server" } else { name }
+    if is_reserved_name(&name) { name + "-server" } else { name }
 }
 
 impl Host {

@@ -16,7 +16,7 @@ use glomers_protocol::NodeId;
 use glomers_world::MachineModel;
 use toml::de::{DeTable, DeValue};
 
-pub use self::roles::port_pair;
+pub use self::roles::{is_reserved_name, port_pair};
 use super::definition::{Command, Definition, Environment, STATE, TASK_TIMEOUT, Templates};
 use super::template::{NamedRole, Scope, Template};
 use super::words::{ShellSyntax, Split, SyntaxKind};

@@ -9,7 +9,7 @@ use glomers_world::internal::PublishedPort;
 use glomers_world::{MAX_TCP_NODES, machine_of_client};
 use toml::de::DeTable;
 
-use super::servers::{SERVER_KEYS, is_plain_name};
+use super::servers::{RESERVED_NAME, SERVER_KEYS, is_plain_name};
 use super::{Reader, TASK_TIMEOUT, integer};
 use crate::plan::cluster_file::TEST;
 use crate::plan::cluster_file::definition::{
@@ -28,6 +28,15 @@ const ROLE_KEYS: [&str; 12] = [
 const RESERVED_NAMES: [&str; 6] = [TEST, SETUP, "localhost", "all", "others", "nobody"];
 /// The test needs an address too.
 const MAX_NODES: usize = MAX_TCP_NODES - 1;
+
+/// Whether a plain name has another meaning, so that no table `[host.NAME]` may have it.
+pub fn is_reserved_name(name: &str) -> bool {
+    let node = NodeId::from(name);
+    RESERVED_NAMES.contains(&name)
+        || name == RESERVED_NAME
+        || machine_of_client(&node).is_some()
+        || name_problem(&node).is_some()
+}
 
 impl Reader<'_> {
     /// The role of all nodes in a file without roles, from the tables `[server.NAME]`.

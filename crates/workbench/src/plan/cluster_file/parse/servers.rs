@@ -23,7 +23,7 @@ pub(super) const SERVER_KEYS: [&str; 10] = [
 /// The keys that `first` may override.
 const FIRST_KEYS: &[&str] = SERVER_KEYS.split_at(6).0;
 /// The name under which Glomers itself writes to a node's log.
-const RESERVED_NAME: &str = "glomers";
+pub(super) const RESERVED_NAME: &str = "glomers";
 
 impl Reader<'_> {
     /// Adds the tables `[server.NAME]` to `servers`.
