@@ -40,7 +40,6 @@ fn what_the_database_misses_is_added_and_only_useful_tests_are_selected() {
     let Some(sandbox) = project_in_python(SUITE) else { return };
     sandbox.write("tests/test_math.py", "def test_sum(): pass");
     sandbox.write("tests/test_wrong.py", "def test_sum(): assert False");
-    sandbox.write("tests/test_mail.py", "import testcontainers\ndef test_send(): pass");
 
     sandbox.glomers("init").expect_code(0).expect_said(&["1 case in tests/test_users.py"]);
     insta::assert_snapshot!(cluster_file(&sandbox), @r#"
@@ -62,7 +61,6 @@ fn what_the_database_misses_is_added_and_only_useful_tests_are_selected() {
     repeat = false # A second execution fails on the first one's data.
     env-file = ".env"
 
-    # Omitted the tests in 1 file: they start containers.
     # Omitted the tests in tests/test_wrong.py: they fail without faults.
     # Omitted the tests in tests/test_math.py: they reach no database.
     "#);
@@ -89,16 +87,38 @@ fn a_failing_suite_leaves_the_file_and_reports_its_cause() {
 
 #[test]
 #[ignore = "needs PostgreSQL and pytest"]
-fn the_name_or_the_port_that_the_tests_use_is_adopted() {
-    for (address, expected) in
-        [("host=database", "[host.database]"), ("host=localhost port=15432", "\"15432:5432\"")]
-    {
+fn the_address_that_the_tests_use_is_made_to_work() {
+    for (address, expected) in [
+        ("host=database", "[host.database]"),
+        ("host=localhost port=15432", "\"15432:5432\""),
+        ("", "env.PGHOST = \"localhost\""),
+    ] {
         let address = format!("'{address} user=postgres'");
         let suite = SUITE.replace("os.environ['DATABASE_URL']", &address);
         let Some(sandbox) = project_in_python(&suite) else { return };
         sandbox.glomers("init").expect_code(0);
         assert!(cluster_file(&sandbox).contains(expected), "{}", cluster_file(&sandbox));
     }
+}
+
+#[test]
+#[ignore = "needs PostgreSQL and pytest"]
+fn a_suite_that_starts_containers_gets_advice_that_works() {
+    const START: &str = "raise OSError('Cannot connect to the Docker daemon')";
+    let Some(sandbox) = project_in_python(SUITE) else { return };
+    sandbox.write("requirements.txt", "pytest\ntestcontainers");
+    sandbox.write("conftest.py", &format!("def pytest_runtest_setup(): {START}"));
+    sandbox.glomers("init").expect_code(2).expect_noted(&[
+        "This project uses testcontainers",
+        "tests/test_users.py: fails to start a container",
+        "instead of containers",
+    ]);
+
+    fs::remove_file(sandbox.path().join("cluster.toml")).expect("it is written");
+    let helper = format!("import os\nif 'DATABASE_URL' not in os.environ: {START}");
+    sandbox.write("conftest.py", &helper);
+    sandbox.write("tests/test_users.py", &format!("# Uses testcontainers.\n{SUITE}"));
+    sandbox.glomers("init").expect_code(0);
 }
 
 #[test]
@@ -110,7 +130,6 @@ fn a_project_that_cannot_be_translated_gets_no_file() {
     for (files, expected) in [
         (&[("notes.txt", "")][..], "has no tests of a known runner"),
         (&suite, "SQLite is not enough"),
-        (&[suite[0], ("a_test.go", "testcontainers func TestA")], "all tests start containers"),
         (&[("compose.yaml", "services:\n  db:\n   image: a\n  - b")], "compose.yaml, line 4: "),
     ] {
         let sandbox = Sandbox::new();

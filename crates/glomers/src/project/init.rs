@@ -18,13 +18,11 @@ mod yaml;
 
 use std::path::{Path, PathBuf};
 
-use glomers_workbench::internal::CONTAINER_ADVICE;
-
 pub(crate) use self::draft::Draft;
 use self::draft::Surroundings;
 use self::service::{ENV_EXAMPLES, Setup};
 use self::suite::Suite;
-use super::{runners, servers};
+use super::{paths, runners, servers};
 
 /// The files with the tests' variables, the most specific first.
 const ENV_FILES: [&str; 4] = [".env.test", ".env.testing", ".test.env", ".env"];
@@ -39,9 +37,6 @@ pub(crate) fn draft(root: &Path, from: Option<&Path>) -> Result<Draft, String> {
         None => read_own(root)?,
     };
     let suite = suite::detect(root, &setup.commands).ok_or_else(no_suite)?;
-    if suite.candidates.is_empty() {
-        return Err(format!("all tests start containers. {CONTAINER_ADVICE}"));
-    }
 
     let mut omissions = setup.omissions.clone();
     let mut hosts = hosts::of_services(root, &setup.services, &mut omissions);
@@ -53,12 +48,13 @@ pub(crate) fn draft(root: &Path, from: Option<&Path>) -> Result<Draft, String> {
     if hosts.is_empty() {
         return Err(no_database(&omissions));
     }
-    if suite.container_files > 0 {
-        let files = glomers_protocol::text::count(suite.container_files as u64, "file");
-        omissions.push(format!("the tests in {files}: they start containers"));
-    }
 
     let mut variables = setup.variables.clone();
+    let of_build = &suite.runner.detection.build_variables;
+    let is_of_build = |name: &str| of_build.iter().any(|pattern| paths::matches(pattern, name));
+    for (name, _) in variables.extract_if(.., |name, _| is_of_build(name)) {
+        omissions.push(format!("the variable {name}: it only configures the workflow's build"));
+    }
     if setup.is_job {
         variables.extend(workflow::implicit_variables(&suite.settings));
     }

@@ -5,6 +5,20 @@ use std::{env, fs};
 
 use glomers_workbench::internal::is_executable;
 
+/// Folders with dependencies or the results of builds.
+const SKIPPED_FOLDERS: [&str; 9] = [
+    "node_modules",
+    "target",
+    "vendor",
+    "venv",
+    "dist",
+    "build",
+    "site-packages",
+    "testdata",
+    "__pycache__",
+];
+const MAX_FILES: usize = 200_000;
+
 /// The folders of the variable `PATH`.
 pub(super) fn search_path() -> Vec<PathBuf> {
     env::split_paths(&env::var_os("PATH").unwrap_or_default()).collect()
@@ -49,6 +63,25 @@ pub(super) fn children(folder: &Path) -> Vec<PathBuf> {
     let mut paths = Vec::from_iter(visible.map(|entry| entry.path()));
     paths.sort();
     paths
+}
+
+/// Adds the files below a folder. Links to folders are not followed.
+pub(super) fn walk(folder: &Path, files: &mut Vec<PathBuf>) {
+    for path in children(folder) {
+        if files.len() == MAX_FILES {
+            return;
+        }
+        if !path.is_dir() {
+            files.push(path);
+        } else if !path.is_symlink() && !is_skipped(&path) {
+            walk(&path, files);
+        }
+    }
+}
+
+/// Whether a folder has dependencies or the results of builds.
+pub(super) fn is_skipped(folder: &Path) -> bool {
+    SKIPPED_FOLDERS.iter().any(|name| folder.ends_with(name)) || folder.join("pyvenv.cfg").exists()
 }
 
 /// Whether a name matches a pattern, in which `*` is any text and `?` any character.

@@ -81,11 +81,13 @@ pub(super) struct Detection {
     pub(super) options: Vec<String>,
     /// Wrappers that a manifest may call instead, each with the option that does the same.
     pub(super) loaders: BTreeMap<String, String>,
-    /// The ends of the paths of its files, and a text that each of them contains.
+    /// The ends of the paths of its files, and texts of which each file contains one.
     pub(super) tests: Vec<String>,
-    pub(super) case: String,
+    pub(super) cases: Vec<String>,
     pub(super) unit: Unit,
     pub(super) file_option: Option<FileOption>,
+    /// The variables of a workflow that would invalidate the user's own build.
+    pub(super) build_variables: Vec<String>,
 }
 
 /// How the key `tests` names a file.

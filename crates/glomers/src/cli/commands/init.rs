@@ -67,6 +67,9 @@ impl InitArguments {
         })?;
         let found = format!("Found {} in {}", draft.servers().join(", "), draft.source);
         note(&format!("{found}, and the runner {}.", draft.runner));
+        if let Some(advice) = &draft.container_advice {
+            note(advice);
+        }
 
         let result = Selector::new(&path, sources).select(&mut draft)?;
         atomic_file::write(&path, draft.to_string()).map_err(|error| {
@@ -77,7 +80,7 @@ impl InitArguments {
         }
         match result {
             Ok(selection) => report_success(&draft, &selection),
-            Err(failure) => report_failure(failure),
+            Err(failure) => report_failure(&draft, failure),
         }
     }
 }
@@ -106,10 +109,15 @@ fn report_success(draft: &Draft, selection: &Selection) -> Result<ExitStatus, Cl
     Ok(ExitStatus::Valid)
 }
 
-fn report_failure(failure: Failure) -> Result<ExitStatus, CliError> {
+fn report_failure(draft: &Draft, failure: Failure) -> Result<ExitStatus, CliError> {
+    let remedy = match failure {
+        Failure::Run(_) if draft.container_advice.is_some() => {
+            "Make the tests use that file's hosts instead of containers, and check them"
+        }
+        _ => "Edit that file, and check it",
+    };
     note(&format!(
-        "Wrote {}, but found no test that passes and reaches a database. Edit that file, and check \
-         it with `{}`.",
+        "Wrote {}, but found no test that passes and reaches a database. {remedy} with `{}`.",
         cluster::DEFAULT_FILE,
         shell::own("test")
     ));

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 
-use glomers_workbench::internal::Variables;
+use glomers_workbench::internal::{CONTAINER_ADVICE, Variables};
 
 use super::hosts::{Host, host_name};
 use super::migrations::Migration;
@@ -27,6 +27,8 @@ pub(crate) struct Draft {
     pub(crate) tests: Vec<String>,
     /// Whether the tests pass on their own leftovers.
     pub(crate) repeats: bool,
+    /// What to do about containers, if the tests may start any.
+    pub(crate) container_advice: Option<String>,
 
     /// The current migration, with the index of the host that has missed a table.
     pub(super) migration: Option<(Migration, usize)>,
@@ -52,7 +54,9 @@ impl Draft {
     pub(super) fn new(root: &Path, suite: Suite, surroundings: Surroundings) -> Self {
         let Surroundings { source, hosts, variables, env_files, migrations, omissions } =
             surroundings;
+        let advice = |library| format!("This project uses {library}. {CONTAINER_ADVICE}");
         Self {
+            container_advice: suite.container_library().map(advice),
             source,
             hosts,
             runner: suite.runner.name.clone(),
@@ -79,7 +83,19 @@ impl Draft {
     /// Adds what the report of a failed run misses. Returns the change in words, or `None` if
     /// nothing is left to try.
     pub(crate) fn repair(&mut self, report: &str) -> Option<String> {
-        self.add_data(report).or_else(|| self.add_port(report)).or_else(|| self.rename_host(report))
+        let repairs = [Self::add_data, Self::add_port, Self::rename_host, Self::avoid_socket];
+        repairs.iter().find_map(|repair| repair(self, report))
+    }
+
+    /// A client without an address may look for a Unix socket, which can't lead to another host.
+    fn avoid_socket(&mut self, report: &str) -> Option<String> {
+        let is_missed = |it: &&Host| it.server.socket.iter().any(|name| report.contains(name));
+        let host = self.hosts.iter().find(is_missed)?;
+        let mut missing = host.server.client_variables.clone();
+        missing.retain(|name, _| !self.variables.contains_key(name));
+        let change = Vec::from_iter(missing.iter().map(|(name, it)| format!("{name} = {it}")));
+        self.variables.extend(missing);
+        (!change.is_empty()).then(|| change.join(" and "))
     }
 
     /// A project moves a port slightly, as to 5433, or adds a digit, as in 15432.

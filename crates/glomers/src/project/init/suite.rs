@@ -12,19 +12,6 @@ use glomers_workbench::internal::{Variables, split_words};
 use crate::project::paths;
 use crate::project::runners::{self, Detection, FileOption, Runner, Unit};
 
-/// Folders with dependencies or the results of builds.
-const SKIPPED_FOLDERS: [&str; 9] = [
-    "node_modules",
-    "target",
-    "vendor",
-    "venv",
-    "dist",
-    "build",
-    "site-packages",
-    "testdata",
-    "__pycache__",
-];
-const MAX_FILES: usize = 200_000;
 const MAX_FILE_BYTES: u64 = 1 << 20;
 /// A runner's score is that of its best few files.
 const SCORED_FILES: usize = 3;
@@ -67,7 +54,14 @@ const PATH_HINTS: (i32, &[&str]) =
     (3, &["integration", "e2e", "api", "route", "request", "repositor"]);
 const SETTINGS: [&str; 3] = ["config", "conftest", "settings"];
 const MAX_SETTINGS: usize = 100;
-const CONTAINER_LIBRARIES: [&str; 2] = ["testcontainers", "dockertest"];
+const CONTAINER_LIBRARIES: [&str; 6] = [
+    "testcontainers",
+    "dockertest",
+    "pytest-docker",
+    "spring-boot-docker-compose",
+    "github.com/docker/docker",
+    "github.com/moby/moby",
+];
 
 #[derive(Debug, Clone)]
 pub(super) struct Suite {
@@ -84,7 +78,6 @@ pub(super) struct Suite {
     pub(super) manifests: String,
     /// The text of the files whose paths suggest that they configure it.
     pub(super) settings: String,
-    pub(super) container_files: usize,
     score: i32,
 }
 
@@ -92,9 +85,10 @@ pub(super) struct Suite {
 /// `commands` are the lines of its workflow.
 pub(super) fn detect(root: &Path, commands: &[String]) -> Option<Suite> {
     let mut files = Vec::new();
-    walk(root, &mut files);
+    paths::walk(root, &mut files);
 
-    let folders = paths::children(root).into_iter().filter(|it| it.is_dir() && !is_skipped(it));
+    let folders =
+        paths::children(root).into_iter().filter(|it| it.is_dir() && !paths::is_skipped(it));
     let mut suites = Vec::new();
     for directory in [root.to_owned()].into_iter().chain(folders) {
         suites.extend(runners::ALL.iter().filter_map(|it| Suite::of(it, &directory, &files)));
@@ -116,7 +110,7 @@ pub(super) fn detect(root: &Path, commands: &[String]) -> Option<Suite> {
 
 impl Suite {
     fn of(runner: &'static Runner, directory: &Path, files: &[PathBuf]) -> Option<Self> {
-        let Detection { signs, manifests, dependency, tests, case, .. } = &runner.detection;
+        let Detection { signs, manifests, dependency, tests, cases, .. } = &runner.detection;
         let found = manifests.iter().flat_map(|pattern| paths::glob(directory, pattern));
         let manifests = String::from_iter(found.map(|path| read(&path)));
         let has_sign = signs.iter().any(|sign| directory.join(sign).exists());
@@ -133,7 +127,6 @@ impl Suite {
             scripts: scripts(directory),
             manifests,
             settings: String::new(),
-            container_files: 0,
             score: 0,
         };
         let mut ranked = Vec::new();
@@ -142,15 +135,12 @@ impl Suite {
                 continue;
             }
             let text = read(&directory.join(path));
-            let lowercase = text.to_lowercase();
-            if CONTAINER_LIBRARIES.iter().any(|library| lowercase.contains(library)) {
-                suite.container_files += 1;
-            } else if text.contains(case) {
+            if cases.is_empty() || cases.iter().any(|case| text.contains(case)) {
                 let option = runner.detection.file_option.as_ref().and_then(|it| it.of(&text));
-                ranked.push((Reverse(score(path, &lowercase)), path, option));
+                ranked.push((Reverse(score(path, &text.to_lowercase())), path, option));
             }
         }
-        if ranked.is_empty() && suite.container_files == 0 {
+        if ranked.is_empty() {
             return None;
         }
 
@@ -164,6 +154,13 @@ impl Suite {
             }
         }
         Some(suite)
+    }
+
+    /// The dependency with which it may start containers. Only a run shows whether a test does,
+    /// since a helper usually starts them, and may prefer an address from a variable.
+    pub(super) fn container_library(&self) -> Option<&'static str> {
+        let mut direct = self.manifests.lines().filter(|line| !line.ends_with("// indirect"));
+        direct.find_map(|line| CONTAINER_LIBRARIES.into_iter().find(|it| line.contains(it)))
     }
 
     /// Takes the variables and the known options from the project's own command.
@@ -223,12 +220,35 @@ impl Unit {
             Self::Module => stem.replace('/', "."),
             Self::Class => stem.rsplit("/java/").next().unwrap_or(&stem).replace('/', "."),
             Self::Package => format!("./{}", path.parent().unwrap_or(path).display()),
-            Self::Target => match stem.strip_prefix("tests/") {
-                Some(rest) => format!("--test={}", rest.split('/').next().unwrap_or(rest)),
-                None if directory.join("src/lib.rs").exists() => "--lib".to_owned(),
-                None => "--bins".to_owned(),
-            },
+            Self::Target => cargo_target(directory, path),
         }
+    }
+}
+
+/// The option of `cargo test` that selects the target with this file.
+fn cargo_target(directory: &Path, path: &Path) -> String {
+    // Cargo tests the outermost package, or all members of a workspace that is not a package.
+    let folders = Vec::from_iter(path.ancestors().skip(1));
+    let package = folders.into_iter().rev().find_map(|folder| {
+        let manifest: toml::Table =
+            read(&directory.join(folder).join("Cargo.toml")).parse().ok()?;
+        manifest.contains_key("package").then_some((folder, manifest))
+    });
+    let (folder, manifest) = package.unwrap_or((Path::new(""), toml::Table::new()));
+    let path = path.strip_prefix(folder).unwrap_or(path);
+
+    let mut declared = manifest.get("test").and_then(toml::Value::as_array).into_iter().flatten();
+    let declared = declared.find_map(|target| {
+        let root = Path::new(target.get("path")?.as_str()?);
+        let has_modules = root.ends_with("mod.rs") || root.ends_with("main.rs");
+        let scope = if has_modules { root.parent()? } else { root };
+        target.get("name")?.as_str().filter(|_| path.starts_with(scope))
+    });
+    let discovered = || Path::new(path.strip_prefix("tests").ok()?.iter().next()?).file_stem();
+    match declared.or_else(|| discovered()?.to_str()) {
+        Some(name) => format!("--test={name}"),
+        None if directory.join(folder).join("src/lib.rs").exists() => "--lib".to_owned(),
+        None => "--bins".to_owned(),
     }
 }
 
@@ -251,24 +271,6 @@ fn scripts(directory: &Path) -> BTreeMap<String, String> {
     let manifest: serde_json::Value =
         serde_json::from_str(&read(&directory.join("package.json"))).unwrap_or_default();
     serde_json::from_value(manifest["scripts"].clone()).unwrap_or_default()
-}
-
-/// Adds the files below a folder. Links to folders are not followed.
-fn walk(folder: &Path, files: &mut Vec<PathBuf>) {
-    for path in paths::children(folder) {
-        if files.len() == MAX_FILES {
-            return;
-        }
-        if !path.is_dir() {
-            files.push(path);
-        } else if !path.is_symlink() && !is_skipped(&path) {
-            walk(&path, files);
-        }
-    }
-}
-
-fn is_skipped(folder: &Path) -> bool {
-    SKIPPED_FOLDERS.iter().any(|name| folder.ends_with(name)) || folder.join("pyvenv.cfg").exists()
 }
 
 /// The beginning of a file. It is empty if the file can't be read.

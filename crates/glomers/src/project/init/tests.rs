@@ -7,13 +7,17 @@ use super::*;
 
 /// The draft of a project with these files and a test in Go, or its error.
 fn draft_of(files: &[(&str, &str)]) -> String {
+    try_draft(files).map_or_else(|error| error, |draft| draft.to_string())
+}
+
+fn try_draft(files: &[(&str, &str)]) -> Result<Draft, String> {
     let project = tempfile::tempdir().unwrap();
     for (path, text) in [("go.mod", ""), ("a_test.go", "func TestA")].iter().chain(files) {
         let path = project.path().join(path);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, text).unwrap();
     }
-    draft(project.path(), None).map_or_else(|error| error, |draft| draft.to_string())
+    draft(project.path(), None)
 }
 
 #[test]
@@ -182,6 +186,59 @@ jobs:
 fn without_services_the_drivers_decide() {
     let text = draft_of(&[("go.mod", "require github.com/jackc/pgx/v5 v5.7.0")]);
     assert!(text.contains("builtin = \"postgres\"") && !text.contains("redis"), "{text}");
+
+    let case = ("shop/tests.py", "def test_create(TransactionTestCase)");
+    let text = draft_of(&[("manage.py", ""), ("requirements.txt", "psycopg"), case]);
+    assert!(text.contains("builtin = \"postgres\"") && text.contains("django"), "{text}");
+}
+
+#[test]
+fn a_job_without_services_supplies_the_address_of_its_server() {
+    let workflow = "jobs:
+  test-units: {env: {URL: 'sqlite://a'}, steps: [{run: go test -short}]}
+  backend: {env: {URL: 'postgresql://localhost/a'}, steps: [{run: go test}]}";
+    let text = draft_of(&[(".github/workflows/ci.yml", workflow), ("go.mod", "lib/pq")]);
+    assert!(text.contains("env.URL = \"postgresql://localhost/a\""), "{text}");
+}
+
+#[test]
+fn only_a_direct_dependency_suggests_containers() {
+    let advice = |line: &str| {
+        try_draft(&[("go.mod", &format!("lib/pq\n{line}\n"))]).unwrap().container_advice
+    };
+    assert!(advice("github.com/moby/moby/client v0.5.0").is_some());
+    assert_eq!(advice("github.com/docker/docker v28.0.0 // indirect"), None);
+}
+
+#[test]
+fn cargo_is_given_the_target_of_a_file() {
+    const PACKAGE: &str = "[package] # postgres\n[[test]]\nname = 'all'\npath = 'src/it/mod.rs'";
+    for (root, file, expected) in [
+        (PACKAGE, "src/it/routes/users.rs", "--test=all"),
+        (PACKAGE, "src/users.rs", "--bins"),
+        (PACKAGE, "tests/users.rs", "--test=users"),
+        ("[workspace] # postgres", "crates/api/tests/http/users.rs", "--test=http"),
+        ("[workspace] # postgres", "crates/api/src/lib.rs", "--lib"),
+    ] {
+        let member = ("crates/api/Cargo.toml", "[package]");
+        let draft = try_draft(&[("Cargo.toml", root), member, (file, "#[sqlx::test()] insert")]);
+        assert_eq!(draft.unwrap().candidates, [expected], "{file}");
+    }
+}
+
+#[test]
+fn a_workflow_does_not_invalidate_the_build() {
+    let workflow = "jobs: {test: {services: {db: redis}, env: {RUSTFLAGS: -Dwarnings, A: b}}}";
+    let suite = ("tests/a.rs", "#[test] insert");
+    let text = draft_of(&[(".github/workflows/ci.yml", workflow), ("Cargo.toml", ""), suite]);
+    assert!(text.contains("env.A = ") && !text.contains("env.RUSTFLAGS"), "{text}");
+}
+
+#[test]
+fn a_reserved_name_gets_a_suffix() {
+    for name in ["test", "glomers", "db-client", "c1", "lin-kv"] {
+        assert_eq!(hosts::host_name(name), format!("{name}-server"));
+    }
 }
 
 #[test]

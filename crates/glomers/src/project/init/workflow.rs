@@ -6,7 +6,7 @@ use glomers_workbench::internal::{Variables, split_words};
 
 use super::service::{Service, Setup, parse_ports};
 use super::yaml::{self, Node, Problem, Value};
-use crate::project::paths;
+use crate::project::{paths, servers};
 
 /// Takes the place of a repository's secret. It is valid as hex and as base64.
 const STAND_IN: &str = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
@@ -29,9 +29,10 @@ pub(super) fn files(root: &Path) -> Vec<PathBuf> {
     paths::glob(paths::repository(root), ".github/workflows/*.y*ml")
 }
 
-/// The job that runs tests beside the most built-in servers, or else beside Docker.
+/// The job that runs tests beside the most built-in servers, or else with the address of one or
+/// beside Docker.
 pub(super) fn read(root: &Path, files: &[PathBuf]) -> Result<Setup, String> {
-    let mut best = ((false, false, 0, false), Setup::default());
+    let mut best = ((false, false, 0, false, false), Setup::default());
     for path in files {
         let workflow = yaml::read(root, path)?;
         let located = |problem| yaml::located(root, path, problem);
@@ -43,8 +44,10 @@ pub(super) fn read(root: &Path, files: &[PathBuf]) -> Result<Setup, String> {
             let servers = setup.services.iter().filter(|it| it.server().is_some()).count();
             let runs_tests = setup.commands.iter().any(|line| runs_tests(line));
             let uses_docker = setup.commands.iter().any(|line| line.starts_with("docker"));
-            let rank = (servers > 0, runs_tests, servers, name.contains("test"));
-            if (servers > 0 || runs_tests && uses_docker) && rank > best.0 {
+            let mut urls = setup.variables.values().filter_map(|it| it.split_once("://"));
+            let has_address = urls.any(|(scheme, _)| servers::named(scheme).is_some());
+            let rank = (servers > 0, runs_tests, servers, name.contains("test"), has_address);
+            if (servers > 0 || runs_tests && (has_address || uses_docker)) && rank > best.0 {
                 best = (rank, setup);
             }
         }

@@ -5,7 +5,9 @@ use std::path::Path;
 
 use glomers_check::Mode;
 use glomers_protocol::text::{count, list};
-use glomers_workbench::internal::{Rehearsal, RehearsalEnd, rehearse, share_images};
+use glomers_workbench::internal::{
+    CONTAINER_ADVICE, Rehearsal, RehearsalEnd, rehearse, share_images,
+};
 use glomers_workbench::plan::ClusterFile;
 use glomers_workbench::run::CheckedPlan;
 
@@ -93,6 +95,10 @@ impl<'a> Selector<'a> {
 
             let committing = passed.iter().filter(|(_, run)| run.has_commits);
             let is_done = match passed.is_empty() {
+                // Without Docker, a test may skip itself or fall back to an embedded database.
+                true if draft.container_advice.is_some() => {
+                    failed.len() + isolated.len() == MAX_FAILURES
+                }
                 true => failed.len() == MAX_FAILURES,
                 false => {
                     committing.map(|(_, run)| run.cases).sum::<usize>() >= ENOUGH_CASES
@@ -193,6 +199,9 @@ impl Attempt {
             Self::Ran(run) => run,
         };
         match run.end {
+            RehearsalEnd::Fails if run.report.contains(CONTAINER_ADVICE) => {
+                "fails to start a container".to_owned()
+            }
             RehearsalEnd::Fails => "fails".to_owned(),
             RehearsalEnd::Isolated => "reaches no database".to_owned(),
             _ if run.has_commits => count(run.cases as u64, "case"),
