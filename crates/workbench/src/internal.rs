@@ -13,6 +13,7 @@ pub use crate::plan::cluster_file::variables::{
     Variables, interpolate, read_env_file, split_reference,
 };
 pub use crate::plan::cluster_file::words::split_words;
+pub use crate::plan::failure_stack::FailureStack;
 pub use crate::plan::project::{CONFIG_FILE, project_root};
 pub use crate::plan::service::Survey;
 pub use crate::plan::suite::{
@@ -28,7 +29,6 @@ pub use crate::run::servers::command::{TERMINATE, is_executable};
 pub use crate::run::servers::folders::VOLUMES;
 pub use crate::run::servers::inspection::{Build, build, variable_names};
 pub use crate::run::servers::preparation::prepare_for;
-pub use crate::run::servers::stacks::FailureStack;
 pub use crate::search::experiment::run_experiment_with;
 pub use crate::search::judge::{Run, judge_replay};
 pub use crate::search::service::baseline::{ProbeError, baseline};

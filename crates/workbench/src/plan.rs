@@ -15,6 +15,7 @@ mod date;
 pub mod document;
 pub(crate) mod episodes;
 pub mod expectation;
+pub(crate) mod failure_stack;
 mod fault_script;
 pub(crate) mod hosts;
 mod operations;

@@ -12,7 +12,7 @@ use super::recording::{Call, Incident, Recording};
 use super::step::{Importance, Step};
 use crate::plan::cases::CaseResult;
 use crate::plan::cluster_file::definition::CHECK;
-use crate::run::servers::stacks::FailureStack;
+use crate::plan::failure_stack::FailureStack;
 use crate::trace::HostEvent;
 use crate::trace::rows::{Mark, Row, RowKind, microseconds};
 use crate::workloads::test_program::completion::failures;
@@ -31,7 +31,7 @@ pub(super) fn steps(run: &Recording, call: &Call) -> Vec<Step> {
     let (start, mut steps) = if call.invocation.f == CHECK {
         (0, vec![step(*end, text!("the check fails"))])
     } else {
-        let starts = step(request.sent, text!("the test starts"));
+        let starts = step(request.sent, text!("the test starts")).of(Importance::Normal);
         // A test may pass although a fault has damaged the data.
         let ends = if result.is_ok() { text!("the test passes") } else { text!("the test fails") };
         (request.sequence(), vec![starts, step(*end, ends)])

@@ -17,7 +17,7 @@ use glomers_world::{ConnectionEvent, Side, World};
 
 use super::requests::status::database_error;
 use crate::plan::cluster_file::TEST;
-use crate::run::servers::stacks::FailureStack;
+use crate::plan::failure_stack::FailureStack;
 use crate::text::excerpt;
 use crate::workloads::test_program::CONTAINER_ADVICE;
 

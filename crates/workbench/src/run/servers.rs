@@ -15,7 +15,7 @@
 //!
 //! - `command`: a command of the file, resolved for one node;
 //! - `folders`: what a host shares with the real machine;
-//! - `logs`: the recent lines of each server; `stacks`: the launcher's lines about failed tests;
+//! - `logs`: the recent lines of each server;
 //! - `readiness`: the order in which the roles start;
 //! - `exit`: describes a server or client that has exited;
 //! - `inspection`: its credentials, its variables and its build;
@@ -28,7 +28,6 @@ pub(crate) mod inspection;
 mod logs;
 pub(crate) mod preparation;
 mod readiness;
-pub(crate) mod stacks;
 
 use std::net::Ipv4Addr;
 use std::path::Path;

@@ -5,7 +5,7 @@ use glomers_world::internal::Frame;
 
 use super::*;
 use crate::plan::cases::{CaseResult, Reason};
-use crate::run::servers::stacks::FailureStack;
+use crate::plan::failure_stack::FailureStack;
 use crate::trace::rows::{Row, RowKind, microseconds};
 use crate::workloads::test_program::completion::failures_entry;
 

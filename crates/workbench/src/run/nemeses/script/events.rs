@@ -6,8 +6,8 @@ use glomers_protocol::{Header, NodeId, RawValue};
 use glomers_world::{MessageEnd, MessageEvent, World};
 
 use super::TriggerEvent;
+use crate::plan::failure_stack::FailureStack;
 use crate::run::requests::{self, Decoder, Entry};
-use crate::run::servers::stacks::FailureStack;
 
 /// Something that a host has just done.
 #[derive(Clone, Copy)]

@@ -8,10 +8,9 @@ use std::fmt;
 use glomers_protocol::text::escape_document;
 use glomers_world::internal::Frame;
 
-use super::logs::LAUNCHER_PREFIX;
-use crate::plan::service::stable_hash;
+use super::service::stable_hash;
 
-const OPENING: &str = "stack of failure ";
+const PREFIX: &str = "[glomers] stack of failure ";
 
 /// The stack of one failure of a test. It displays as a line of the launcher.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,12 +32,11 @@ impl FailureStack {
 
     /// Whether a line of a log is such a report. Nothing that affects a run may depend on one.
     pub(crate) fn is_line(line: &str) -> bool {
-        line.strip_prefix(LAUNCHER_PREFIX).is_some_and(|rest| rest.starts_with(OPENING))
+        line.starts_with(PREFIX)
     }
 
     pub(crate) fn parse(line: &str) -> Option<Self> {
-        let rest = line.strip_prefix(LAUNCHER_PREFIX)?.strip_prefix(OPENING)?;
-        let (key, frames) = rest.split_once(": ")?;
+        let (key, frames) = line.strip_prefix(PREFIX)?.split_once(": ")?;
         let key = u32::from_str_radix(key, 16).ok()?;
         Some(Self { key, frames: serde_json::from_str(frames).ok()? })
     }
@@ -48,6 +46,6 @@ impl fmt::Display for FailureStack {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let frames = serde_json::to_string(&self.frames).map_err(|_| fmt::Error)?;
         let frames = escape_document(&frames);
-        write!(formatter, "{LAUNCHER_PREFIX}{OPENING}{:08x}: {frames}", self.key)
+        write!(formatter, "{PREFIX}{:08x}: {frames}", self.key)
     }
 }
