@@ -4,6 +4,7 @@ mod conformance;
 mod connections;
 mod container;
 mod isolation;
+#[cfg(test)]
 mod stacks;
 
 use std::net::Ipv4Addr;

@@ -5,6 +5,7 @@ mod faults;
 mod loopback;
 mod machines;
 mod options;
+#[cfg(test)]
 mod stacks;
 
 use std::collections::BTreeSet;

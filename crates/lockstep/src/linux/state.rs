@@ -8,7 +8,7 @@
 //! - `agenda`: the waits that may end next; `jobs`: processes that a signal has stopped;
 //! - `spinning`: pauses for threads that never wait; `budget`: the limit on CPU time;
 //! - `stalls`: where threads are to be held in the middle of their work;
-//! - `stacks`: the source lines from which threads send;
+//! - `stacks`: the source lines of threads; `senders`: records those of the threads that send;
 //! - `streams`: standard input and output; `syncs`: the syncs in progress;
 //! - `data_files`: the reads of its own files, and the writes that a fault fails;
 //! - `volumes`: the waits that another machine can end;
@@ -22,6 +22,7 @@ pub(super) mod go_monitor;
 pub(super) mod jobs;
 pub(super) mod readiness;
 pub(super) mod request;
+mod senders;
 pub(super) mod signals;
 pub(super) mod spinning;
 mod stacks;

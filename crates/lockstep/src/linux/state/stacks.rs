@@ -1,66 +1,23 @@
-//! The source lines from which threads send. Reading them changes nothing in the program, and is
-//! not charged to its budget.
+//! The stacks of a program's threads. Reading them changes nothing in the program.
 
 use std::collections::BTreeMap;
 
-use super::request::Request;
 use super::tasks::Tasks;
-use super::tree::Tree;
-use crate::internal::frames::{Frame, Senders, keep_shared_callers};
+use crate::internal::frames::{Frame, Senders};
 use crate::linux::kernel::Id;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::code::StackReader;
 use crate::linux::models::futexes::AddressSpace;
-use crate::linux::net::socket::Inode;
-
-/// A flood of datagrams takes no virtual time, so only the first of a step get a stack.
-const MAX_DATAGRAMS: usize = 256;
 
 #[derive(Debug, Default)]
 pub(crate) struct Stacks {
     /// `None` for a process without useful stacks.
     readers: BTreeMap<AddressSpace, Option<StackReader>>,
-    senders: Senders,
-}
-
-impl Tree {
-    pub(crate) fn read_stacks(&mut self) {
-        self.stacks.get_or_insert_default();
-    }
-
-    pub(crate) fn take_senders(&mut self) -> Senders {
-        self.stacks.as_mut().map(|it| std::mem::take(&mut it.senders)).unwrap_or_default()
-    }
-
-    /// The stack of a stopped thread, if stacks are read.
-    pub(crate) fn frames(&mut self, id: Id, registers: &Registers) -> Vec<Frame> {
-        let Some(stacks) = &mut self.stacks else { return Vec::new() };
-        self.budget.exempt(|| stacks.read(&self.tasks, id, registers))
-    }
-
-    /// Call it when a thread has written to a TCP socket.
-    pub(crate) fn record_writer(&mut self, request: &Request, socket: Inode) {
-        let (Some(stacks), Some(net)) = (&mut self.stacks, &self.net) else { return };
-        let Some(connection) = net.outbound_connection(socket) else { return };
-        let frames =
-            self.budget.exempt(|| stacks.read(&self.tasks, request.id, request.position()));
-        let earlier = stacks.senders.writes.entry(connection);
-        earlier.and_modify(|it| keep_shared_callers(it, &frames)).or_insert(frames);
-    }
-
-    /// Call it when a thread has sent a datagram, which has this index if it leaves the machine.
-    pub(crate) fn record_datagram_sender(&mut self, request: &Request, index: usize) {
-        let (Some(stacks), Some(net)) = (&mut self.stacks, &self.net) else { return };
-        if index < net.outgoing_datagrams().min(MAX_DATAGRAMS) {
-            let read = || stacks.read(&self.tasks, request.id, request.position());
-            let frames = self.budget.exempt(read);
-            stacks.senders.datagrams.insert(index, frames);
-        }
-    }
+    pub(super) senders: Senders,
 }
 
 impl Stacks {
-    fn read(&mut self, tasks: &Tasks, id: Id, registers: &Registers) -> Vec<Frame> {
+    pub(super) fn read(&mut self, tasks: &Tasks, id: Id, registers: &Registers) -> Vec<Frame> {
         let (space, tid) = (tasks.process(id).space, tasks.thread(id).tid);
         if !self.readers.contains_key(&space) {
             self.readers.retain(|space, _| tasks.processes.values().any(|it| it.space == *space));
