@@ -38,11 +38,13 @@ use std::time::Duration;
 use glomers_check::{Finding, Mode, RemarkKind, Validity, edn};
 use glomers_node::Time;
 use glomers_workbench::executor::{ExecuteError, Job};
-use glomers_workbench::internal::{judge_replay, run_experiment_with};
+use glomers_workbench::internal::{
+    add_source_lines, judge_replay, project_root, run_experiment_with, secrets,
+};
 use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::{CheckedPlan, Ended, RunError, Runner};
 use glomers_workbench::verdict::{self, Conclusion, Warning, WarningKind};
-use glomers_world::internal::{CallLog, surroundings};
+use glomers_world::internal::{CallLog, Secrets, surroundings};
 use glomers_world::{ClockKind, Journal, World};
 
 use self::history::HistoryFollower;
@@ -50,6 +52,7 @@ use self::publish::PublishError;
 use self::recorder::Recorder;
 use self::status::{Progress, Status};
 use crate::platform::{clock, signals, system};
+use crate::project::source::Source;
 use crate::report::page::one_file;
 use crate::report::why::{self, Call};
 use crate::store::project::Project;
@@ -315,6 +318,10 @@ fn write_results(
     }
     if let Some(trail) = &mut conclusion.trail {
         why::add_rows(trail, directory.path());
+        if glomers_world::HAS_SUPERVISOR {
+            let source = source_of(plan);
+            add_source_lines(trail, &mut |frame| source.line(frame));
+        }
         if conclusion.results.get("trail").is_some() {
             conclusion.results.insert("trail", trail.to_value());
         }
@@ -364,6 +371,16 @@ fn write_results(
         directory: directory.path().to_owned(),
         argv: request.argv.to_vec(),
     })
+}
+
+/// The project of a plan's cluster file, or else the one in which this command runs.
+fn source_of(plan: &CheckedPlan) -> Source {
+    let Some(file) = &plan.cluster else {
+        let here = std::env::current_dir().unwrap_or_default();
+        return Source::new(project_root(&here), Secrets::default());
+    };
+    let directory = file.path.parent().unwrap_or(&file.path);
+    Source::new(project_root(directory), secrets(file, &plan.nodes))
 }
 
 /// Adds the trail of the first finding to the conclusion, and returns the finding's operations.

@@ -5,7 +5,8 @@
 //! - `script`: their shell scripts as commands; `paths`: finds their programs and files;
 //! - `expansion`: the keys that they add to a cluster file;
 //! - `build`: runs a test's command `build`;
-//! - `init`: drafts a cluster file from a project's own files.
+//! - `init`: drafts a cluster file from a project's own files;
+//! - `source`: finds the lines of its own code in a stack.
 
 pub(crate) mod build;
 pub(crate) mod expansion;
@@ -14,3 +15,4 @@ mod paths;
 mod runners;
 mod script;
 mod servers;
+pub(crate) mod source;

@@ -88,7 +88,7 @@ fn a_look_at_one_seed_gives_no_number_a_new_meaning() {
     let all = rows(sweep(&sandbox, 10, "--format json").expect_code(2));
     let look = format!("sweep bank.toml --strategy points --seed {}", all[1]["seeds"][0]);
     for _ in 0..2 {
-        sandbox.glomers(&look).expect_code(2).expect_said(&["Row 1", name(&all[1])]);
+        sandbox.glomers(&look).expect_code(2).expect_said(&["Finding 1", name(&all[1])]);
         sandbox.glomers("accept 1").expect_code(254).expect_noted(&[name(&all[0]), name(&all[1])]);
     }
     sandbox.glomers(format!("accept {}", name(&all[0]))).expect_code(0);
@@ -128,7 +128,7 @@ fn an_effect_is_accepted_only_explicitly_and_can_be_kept() {
 fn a_known_exit_of_a_server_hides_no_other_exit() {
     let Some(sandbox) = bank("locks", "deposit", API) else { return };
     sandbox.glomers("sweep bank.toml --seeds 0..1 --out results").expect_code(1);
-    sandbox.glomers("accept").expect_said(&["Nothing new", "row 1"]);
+    sandbox.glomers("accept").expect_said(&["Nothing new", "finding 1"]);
     sandbox.glomers("accept 1").expect_said(&["server = ", "stale lock"]);
     sandbox.glomers("merge results").expect_code(0).expect_said(&["an accepted failure"]);
     let other = read(&sandbox, "bank.accepted.toml").replace("stale lock", "full disk");

@@ -43,6 +43,7 @@ mod regression_tests;
 mod released;
 mod run_page;
 mod runners;
+mod source_lines;
 mod strategies;
 mod support;
 mod sweeps;

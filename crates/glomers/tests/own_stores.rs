@@ -58,5 +58,5 @@ fn a_mock_is_judged_if_it_is_written_late_but_not_if_it_restarts() {
 fn the_data_of_random_seeds_is_listed_as_not_judged() {
     let Some(sandbox) = payments("", &format!("{API}faults = ['reset']")) else { return };
     let ended = sweep(&sandbox, "");
-    ended.expect_code(0).expect_said(&["random seeds: it is read only after a failed assertion"]);
+    ended.expect_code(0).expect_said(&["random faults: it is read only after a failed assertion"]);
 }

@@ -101,7 +101,7 @@ fn a_report_shows_a_request_of_the_test_and_its_retry() {
     sandbox.write("faults.txt", "when store answers \"add\" from test reset this connection");
     sandbox
         .glomers("test --cluster shop.toml --seed 0 --time-limit 1 --nemesis-script faults.txt")
-        .expect_said(&["test → store, reply lost: add stock", "test → store, again: add stock"]);
+        .expect_said(&["test → store, reply lost: add\n", "test → store, again: add\n"]);
 }
 
 #[test]
@@ -235,8 +235,7 @@ fn shards_and_json_have_the_same_coverage() {
     assert_eq!(json["strategies"], results["strategies"]);
     assert_eq!(json["strategies"][0]["name"], "points");
     assert!(
-        merged.contains("planned faults, and")
-            && merged.lines().all(|line| ended.stderr.contains(line)),
+        merged.contains("planned faults") && merged.lines().all(|line| ended.stderr.contains(line)),
         "{merged}"
     );
 }

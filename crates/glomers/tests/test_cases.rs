@@ -47,10 +47,11 @@ fn honest_errors_interrupt_cases_and_an_expected_error_hides_no_bug() {
 
     build(&sandbox, "retries-resets");
     let ended = sweep(&sandbox, 6, "-x --format junit");
-    ended.expect_code(1).expect_noted(&["Row 1 is wrong", "lost reply, at api → store \"add\""]);
+    ended.expect_code(1).expect_noted(&["is a bug", "lost reply, at api → store \"add\""]);
     ended.expect_said(&["<testcase name=\"deposit\"", "message=\"got 102, not 101\""]);
     let screen = Vec::from_iter(ended.stderr.lines().rev().take(23)).concat();
-    for part in ["wrong    got 102", "reply lost: add", "planned faults", "glomers shrink"] {
+    for part in ["message  got 102", "reply lost: add", "hint: ", "glomers keep", "1 bug; stopped"]
+    {
         assert!(screen.contains(part), "{part}:\n{}", ended.stderr);
     }
     let page = sandbox.read("sweep.html");
@@ -69,11 +70,9 @@ fn honest_errors_interrupt_cases_and_an_expected_error_hides_no_bug() {
 #[ignore = "takes long"]
 fn an_accepted_error_hides_no_other_answer() {
     let Some(sandbox) = bank("apologizes", "deposit", API) else { return };
-    sweep(&sandbox, 2, "--store other")
-        .expect_code(2)
-        .expect_said(&["Row 1 needs review", "got 7,"]);
-    sandbox.glomers("accept").expect_code(254).expect_noted(&["has no rows"]);
-    sandbox.glomers("accept 2 --store other").expect_code(254).expect_noted(&["no row 2"]);
+    sweep(&sandbox, 2, "--store other").expect_code(2).expect_said(&["needs review", "got 7,"]);
+    sandbox.glomers("accept").expect_code(254).expect_noted(&["has no findings"]);
+    sandbox.glomers("accept 2 --store other").expect_code(254).expect_noted(&["no finding 2"]);
     for _ in 0..2 {
         sandbox.glomers("accept --store other").expect_code(0);
     }
@@ -95,7 +94,7 @@ fn late_work_is_no_bug_but_lost_work_is() {
     let Some(sandbox) = bank("", "letter", MAILER) else { return };
     sweep(&sandbox, 2, "").expect_code(0).expect_said(&["no letter"]);
     build(&sandbox, "hasty");
-    sweep(&sandbox, 8, "-x").expect_code(1).expect_said(&["is wrong", "no letter"]);
+    sweep(&sandbox, 8, "-x").expect_code(1).expect_said(&["is a bug", "no letter"]);
 }
 
 #[test]
@@ -180,13 +179,13 @@ fn a_budget_must_last_for_each_write_and_a_pass_states_its_coverage() {
         return;
     };
     let short = || sandbox.glomers("sweep bank.toml --strategy points --budget 1ms --out results");
-    short().expect_code(2).expect_said(&["needs 2 more seeds"]);
+    short().expect_code(2).expect_said(&["needs 2 more faults"]);
     sandbox.glomers("merge results").expect_code(2);
 
     // So few seeds are worth waiting for.
     let ended = short();
     let last = ended.expect_code(0).stdout.lines().last().expect("it has a verdict");
-    assert!(last.contains("; 3 of ") && last.ends_with(" after 0 of 3 faults"), "{last}");
+    assert!(last.contains("Tried 3 of ") && last.ends_with(" after 0 of 3"), "{last}");
     sandbox.glomers("merge results").expect_code(0).expect_said(&[last]);
 }
 

@@ -162,7 +162,7 @@ fn a_sweep_shows_each_failure_with_its_seeds_and_their_commands() {
         sandbox.glomers(format!("test till.toml --seed {seed}")).expect_noted(&["sweep --"]);
         sandbox
             .glomers(format!("sweep till.toml -x --seed {seed}"))
-            .expect_said(&[message, "1 seed:"]);
+            .expect_said(&[message, "1 bug"]);
         sandbox.glomers("shrink").expect_code(1).expect_said(&[message]);
     }
 }

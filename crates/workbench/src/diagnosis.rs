@@ -14,10 +14,11 @@
 //! - `faults`: the faults that touched the nodes of a case; `losses`: the files that they lost.
 //! - `story`: each `step` of a case; `excerpt`: steps from logs and traffic; `wording`:
 //!   shared phrases.
-//! - `execution`: the steps of a failed test program.
-//! - [`trail`]: the result.
+//! - `execution`: the steps of a failed test program; `stall_frames`: the lines of stalls.
+//! - [`trail`]: the result; `additions`: its missing requests, and the `source` of its steps.
 //! - `experiment`: proposes and reads a replay with one change, which tests a cause.
 
+pub(crate) mod additions;
 mod carried;
 mod case;
 mod detectors;
@@ -31,6 +32,7 @@ mod losses;
 mod question;
 mod reach;
 mod recording;
+pub(crate) mod source;
 pub(crate) mod stall_frames;
 mod step;
 mod store;
@@ -132,6 +134,7 @@ fn diagnose(records: &mut dyn Iterator<Item = Record>, question: &Question) -> T
     let suspect = evidence.iter().find_map(|found| found.suspect.clone());
     let trail = Trail::new(case.subject(), evidence, story)
         .with_losses(losses)
+        .with_stack_finder(execution::StackFinder::new(&case))
         .or_suspect(|| experiment::suspect(&case).or(suspect));
     if run.is_opaque() { trail.of_servers(Excerpt::new(&case, &scope)) } else { trail }
 }

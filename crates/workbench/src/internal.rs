@@ -1,7 +1,11 @@
 //! Items for the `glomers` program. Any version may change them.
 
-pub use crate::executor::progress::{Activity, Task, Watcher, watched};
+pub use crate::diagnosis::additions::{
+    add_source_lines, add_usual_rows, is_central, is_complete, needs_usual_rows, source_lines,
+};
+pub use crate::diagnosis::source::SourceLine;
 pub use crate::diagnosis::stall_frames::add_stall_frames;
+pub use crate::executor::progress::{Activity, Task, Watcher, watched};
 pub use crate::plan::cases::{CaseRequest, CaseResult, CaseVerdict, Ruling};
 pub use crate::plan::cluster_file::TEST;
 pub use crate::plan::cluster_file::accepted::Accepted;
@@ -27,7 +31,7 @@ pub use crate::run::nemeses::script::length::fit_time_limit;
 pub use crate::run::replay::triggers::{has_single_fault, with_triggers};
 pub use crate::run::servers::command::{TERMINATE, is_executable};
 pub use crate::run::servers::folders::VOLUMES;
-pub use crate::run::servers::inspection::{Build, build, variable_names};
+pub use crate::run::servers::inspection::{Build, build, secrets, variable_names};
 pub use crate::run::servers::preparation::prepare_for;
 pub use crate::search::experiment::run_experiment_with;
 pub use crate::search::judge::{Run, judge_replay};
@@ -46,7 +50,7 @@ pub use crate::search::sweep::limits::Limits;
 pub use crate::search::sweep::probe::{Subject, is_nondeterministic, probe};
 pub use crate::search::sweep::problems::Problem;
 pub use crate::search::sweep::report::{
-    describe_tried, doubts, is_in_rows, unjudged, with_partial_results,
+    Unit, describe_tried, details_without_rows, doubts, is_in_rows, unjudged, with_partial_results,
 };
 pub use crate::search::sweep::rows::CaseRow;
 pub use crate::search::sweep::setup::fit_to_test;

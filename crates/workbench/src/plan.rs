@@ -11,6 +11,7 @@
 
 pub(crate) mod cases;
 pub(crate) mod cluster_file;
+pub(crate) mod commit_name;
 mod date;
 pub mod document;
 pub(crate) mod episodes;

@@ -78,7 +78,7 @@ impl<'a> Finding<'a> {
         Some(Self {
             row: Some((number, row)),
             validity: row.verdict.validity(),
-            label: row.verdict.name().to_owned(),
+            label: row.result().to_owned(),
             sentence: row.headline(),
             count: row.seeds.len() as u64,
             seeds: &row.seeds,

@@ -23,6 +23,8 @@ use std::path::Path;
 
 use askama::Template;
 use glomers_check::{Finding, RemarkKind, Text};
+use glomers_workbench::internal::has_single_fault;
+use glomers_workbench::plan::Plan;
 use jiff::Timestamp;
 use jiff::fmt::strtime;
 use jiff::tz::TimeZone;
@@ -88,6 +90,8 @@ pub(crate) struct RunPage {
     has_timeline: bool,
     /// Whether the run executed a test program. Its page opens on the rows.
     is_service: bool,
+    /// Whether shrinking would have nothing to remove.
+    has_single_fault: bool,
     has_payloads: bool,
     /// Whether the run has a journal, which the scripts draw.
     pub(crate) has_journal: bool,
@@ -121,6 +125,8 @@ struct Inlined {
 
 /// The views of a run that has a journal.
 const TABS: [&str; 6] = ["Cluster", "Details", "Timeline", "History", "Logs", "Files"];
+/// The same for a service. The other views are about messages and operations.
+const TABS_OF_SERVICE: [&str; 3] = ["Logs", "Details", "Files"];
 
 /// What a run's page links to: file, name, and the kind of page that shows it.
 const DOCUMENTS: [(&str, &str, &str); 9] = [
@@ -150,7 +156,13 @@ impl RunPage {
         let has_journal = exists(files::JOURNAL);
         // The page's own timeline replaces these two.
         let is_drawn = |file| has_journal && [files::TIMELINE, files::MESSAGES].contains(&file);
-        let documents = DOCUMENTS.into_iter().filter(|(file, ..)| exists(file) && !is_drawn(*file));
+        let plan = RunFile::read(directory).ok().map(|run| run.plan);
+        let is_service = plan.as_ref().is_some_and(Plan::has_test);
+        // The history of a service has only the executions of its test.
+        let is_useless = |file: &str| is_service && file.starts_with("history.");
+        let documents = DOCUMENTS.into_iter();
+        let documents =
+            documents.filter(|(file, ..)| exists(file) && !is_drawn(*file) && !is_useless(file));
         let plots = PLOTS.into_iter().map(|plot| format!("{plot}.svg")).filter(|it| exists(it));
         let plots = plots.map(|name| (encoded(&join(relative, &name)), name));
         let cycles = files_in(cycles::DIRECTORY, relative, directory).into_iter();
@@ -172,7 +184,6 @@ impl RunPage {
         let sentence = linked(&verdict(&summary), nodes);
         let has_links = sentence.iter().any(|span| span.link.is_some());
         let unlinked = summary.headline.as_ref().filter(|_| !has_links);
-        let plan = RunFile::read(directory).ok().map(|run| run.plan);
         RunPage {
             address: encoded(relative),
             path: shell::path(directory),
@@ -188,7 +199,8 @@ impl RunPage {
             command: summary.command(),
             is_deterministic: summary.clock.as_deref() == Some("virtual"),
             time_limit_ns: plan.as_ref().map(|plan| plan.time_limit.as_nanos()),
-            is_service: plan.is_some_and(|plan| plan.has_test()),
+            is_service,
+            has_single_fault: plan.as_ref().is_some_and(has_single_fault),
             has_payloads: exists(files::PAYLOADS),
             state,
             workload: summary.workload.unwrap_or_default(),
@@ -246,6 +258,11 @@ impl RunPage {
         }
         self.inlined = Some(inlined);
         self
+    }
+
+    /// The first one is open.
+    fn tabs(&self) -> &'static [&'static str] {
+        if self.is_service { &TABS_OF_SERVICE } else { &TABS }
     }
 
     /// The name and the address of each related page.

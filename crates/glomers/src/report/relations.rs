@@ -5,6 +5,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use askama::Template;
+use glomers_workbench::diagnosis::trail::Step;
+use glomers_workbench::internal::{SourceLine, source_lines};
 
 use super::findings::{self, Finding};
 use super::page::title::{test_name, title};
@@ -30,6 +32,24 @@ pub(super) struct SweepPage<'a> {
 }
 
 impl SweepPage<'_> {
+    /// What the page counts.
+    fn unit(&self) -> &'static str {
+        if self.sweep.is_of_service { "run" } else { "seed" }
+    }
+
+    /// The steps of a finding's run, each with its time and the lines that no earlier one has.
+    fn steps(&self, finding: &Finding<'_>) -> Vec<(String, &Step, &[SourceLine])> {
+        let steps = finding.run.and_then(|run| self.sweep.steps.get(run));
+        let mut rows: Vec<(String, &Step, &[SourceLine])> = Vec::new();
+        for step in steps.into_iter().flatten() {
+            let source = source_lines(step);
+            let is_new = rows.iter().all(|(.., quoted)| *quoted != source);
+            let time = format!("{:.3} s", step.time.as_ns() as f64 / 1e9);
+            rows.push((time, step, if is_new { source } else { &[] }));
+        }
+        rows
+    }
+
     /// The findings that count, and the others. Each comes with the ID of its element.
     fn findings(&self) -> [Vec<(String, Finding<'_>)>; 2] {
         let all = (1..).zip(findings::of(self.sweep)).map(|(index, finding)| match finding.row {
@@ -62,7 +82,8 @@ pub(crate) fn link_sweep(
     let first = stored.first().map(PathBuf::as_path);
     let Some(home) = store.or(first) else { return Ok(None) };
     if let Some(first) = first {
-        sweep.title = format!("{} · {}", test_name(&RunSummary::read(first).into()), sweep.title);
+        let name = test_name(&RunSummary::read(first).into());
+        sweep.title = if sweep.is_of_service { name } else { format!("{name} · {}", sweep.title) };
     }
     let write = |directory: &Path, before_run: &str| {
         let inlined = Some(style_sheet().map_err(io::Error::other)?);

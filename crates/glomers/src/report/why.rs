@@ -7,7 +7,9 @@ use glomers_check::{Finding, Mode, Operation, OperationKind, Process, RemarkKind
 use glomers_protocol::text;
 use glomers_workbench::diagnosis;
 use glomers_workbench::diagnosis::trail::Trail;
-use glomers_workbench::internal::rows::Row;
+use glomers_workbench::internal::{
+    add_stall_frames, add_usual_rows, is_complete, needs_usual_rows,
+};
 use glomers_workbench::verdict::Warning;
 use rustc_hash::FxHashMap;
 
@@ -15,6 +17,7 @@ use crate::check::{self, Question, Source, Watch};
 use crate::store::run_directory::journal::{Damage, Journal, Passes};
 use crate::store::run_directory::manifest::RunFile;
 use crate::store::run_directory::timeline::Timeline;
+use crate::store::run_directory::{reading, stacks};
 
 /// The finding that the verdict of a run quotes. The first release stored only its sentence, so for
 /// those runs this is the first finding of a new check.
@@ -76,6 +79,11 @@ pub(crate) fn operation(directory: &Path, index: u64) -> io::Result<Option<Trail
 /// The trail of a finding; `None` if it names nothing in the readable part of the journal.
 pub(crate) fn finding(directory: &Path, finding: &Finding) -> io::Result<Option<Trail>> {
     trail(directory, |journal| diagnosis::trail_of_finding(|| journal.records(), finding))
+}
+
+/// The trail that a run was stored with, if it has more than [`finding`] can find now.
+pub(crate) fn stored(directory: &Path) -> Option<Trail> {
+    Trail::from_value(reading::results(directory)?.get("trail")?).filter(is_complete)
 }
 
 /// The operations of a finding.
@@ -185,15 +193,16 @@ fn trail(
 pub(crate) fn add_rows(trail: &mut Trail, directory: &Path) {
     /// How much of a log is searched.
     const MAX_BYTES: u64 = 64 << 20;
+    add_stall_frames(trail, &stacks::read(directory));
     if cfg!(unix) && trail.takes_rows() {
         let mut timeline = Timeline::of(directory);
         timeline.log_bytes = MAX_BYTES;
-        // The log of a CI job is as public as its artifacts, which have no payloads.
-        let is_public =
-            ["GITHUB_ACTIONS", "GITLAB_CI"].iter().any(|it| std::env::var_os(it).is_some());
-        let shown = |row: Row| if is_public { row.without_payload() } else { row };
-        // The trail was read from the same journal, and reports its damage.
-        let _ = timeline.read(&mut |rows| trail.add_rows(&mut rows.map(shown)));
+        // The trail was read from the same journal, and reports its damage. The run without faults
+        // only adds to it.
+        if needs_usual_rows(trail) {
+            let _ = timeline.read_without_faults(&mut |rows| add_usual_rows(trail, rows));
+        }
+        let _ = timeline.read(&mut |rows| trail.add_rows(rows));
     }
 }
 

@@ -1,9 +1,11 @@
 //! `related.json`: the runs and the sweep that a run belongs with. Only pages read this file, so it
 //! may be missing. Runs are named by their directories, which are beside the run's own.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use glomers_workbench::diagnosis::trail::Step;
 use glomers_workbench::internal::{CaseTable, Doubt, Effects, Grid};
 use serde::{Deserialize, Serialize};
 
@@ -51,6 +53,12 @@ pub(crate) struct Sweep {
     pub(crate) effects: Effects,
     #[serde(default)]
     pub(crate) cases: CaseTable,
+    /// Whether it counts faults and findings instead of seeds.
+    #[serde(default)]
+    pub(crate) is_of_service: bool,
+    /// The key steps of each stored run, by its name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) steps: BTreeMap<String, Vec<Step>>,
 }
 
 /// The seeds of a sweep that failed in the same way.

@@ -12,7 +12,7 @@ fn a_failed_request_does_not_explain_the_wrong_answer_to_its_retry() {
     let Some(sandbox) = build("retry") else { return };
     let ended = sweep_counter(&sandbox, "Forgetful");
     assert!(matches!(ended.code, Some(1 | 2)), "{}{}", ended.stdout, ended.stderr);
-    ended.expect_said(&["Row 1", "wrong count"]);
+    ended.expect_said(&["Finding 1", "wrong count"]);
 }
 
 #[test]

@@ -3,6 +3,7 @@
 
 mod hits;
 mod traces;
+mod writes;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -16,6 +17,8 @@ use glomers_protocol::NodeId;
 use rustc_hash::FxHashSet;
 
 use self::hits::{Hit, HitFinder};
+use self::writes::WriteFinder;
+pub(super) use self::writes::WrongWrites;
 use super::case::{Case, Scope};
 use super::faults;
 use super::step::{Importance, Step};
@@ -25,7 +28,7 @@ use crate::run::servers::LAUNCHER_PREFIX;
 use crate::similarity::pattern;
 use crate::trace::Position;
 use crate::trace::interruptions::{Interruption, Progress};
-use crate::trace::rows::{Mark, RECENT_US, Row, RowKind, log_text, microseconds};
+use crate::trace::rows::{Mark, Name, RECENT_US, Row, RowKind, log_text, microseconds};
 
 /// How much of a row a step quotes, in characters.
 const ROW_CHARS: usize = 110;
@@ -39,6 +42,8 @@ const ROWS_OF_TEST: [usize; 2] = [12, 6];
 const MAX_NODES: usize = 5;
 /// So many of the last faults are searched for the requests that they have interrupted.
 const MAX_HITS: usize = 16;
+/// So many of the writes that the judge has found missing get steps.
+const MAX_MISSING: usize = 2;
 
 /// Which rows can add steps to a trail.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -54,6 +59,7 @@ pub(super) struct Excerpt {
     pub(super) is_about_test: bool,
     /// The requests that the faults of a test have interrupted.
     interruptions: Vec<Interruption>,
+    pub(super) writes: WrongWrites,
 }
 
 pub(super) struct Selection {
@@ -67,6 +73,8 @@ enum Relevance {
     MentionsValue,
     /// A request that a fault has interrupted.
     Hit,
+    /// A request that the judge has found to take effect twice.
+    RepeatedWrite,
     Repeated,
     /// The test's request that has led to a hit.
     Enclosing,
@@ -74,8 +82,8 @@ enum Relevance {
     Interrupted,
     Stopped,
     Missing,
-    /// The last answer that the test received.
-    LastReply,
+    /// The first reply to the test with a status from 500 on.
+    ServerError,
     Warning,
     Added,
     Other,
@@ -85,7 +93,7 @@ impl Relevance {
     /// Ranks the rows of one node, which are in the order of time.
     fn sort(self, rows: &mut [(usize, Row)]) {
         match self {
-            Self::Repeated | Self::Interrupted | Self::Missing => {}
+            Self::RepeatedWrite | Self::Repeated | Self::Interrupted | Self::Missing => {}
             Self::Stopped => rows.compact_sort_by_key(|(_, row)| Reverse(row.mark)),
             // The last row, the first, and then backward from the end.
             _ => {
@@ -123,6 +131,7 @@ impl Excerpt {
             values: values.collect(),
             end: case.last_request().and_then(|last| Some(case.run.reply_to(last)?.sent.time)),
             is_about_test,
+            writes: WrongWrites::default(),
         }
     }
 
@@ -137,10 +146,22 @@ impl Excerpt {
         let period = microseconds(*period.start()) - 1..=microseconds(end) + 1;
         let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
         let mut finder = HitFinder::new(&self.interruptions);
-        let rows = traces::fold(rows).enumerate();
-        let mut rows = rows.inspect(|(index, row)| finder.observe(*index, row));
-        let (others, hits) = (self.candidates(&mut rows, &period), finder.finish());
-        for (relevance, (index, node, row)) in with_hits(others, &hits) {
+        let mut write_finder = WriteFinder::new(&self.writes);
+        let mut rows = traces::fold(rows).enumerate().inspect(|(index, row)| {
+            finder.observe(*index, row);
+            write_finder.observe(*index, row);
+        });
+        let mut others = self.candidates(&mut rows, &period);
+        if !self.writes.is_empty() {
+            // A worker may repeat its job after the test has ended.
+            rows.for_each(drop);
+            // The judge knows which requests are missing. Any others are only a consequence.
+            others.retain(|(_, (.., row))| !row.mark.is_some_and(Mark::is_absent));
+        }
+        let hits = finder.finish();
+        let (repeated, missing) = write_finder.finish(&hits);
+
+        for (relevance, (index, node, row)) in with_requests(others, &hits, repeated) {
             groups.entry((relevance, node, row.kind)).or_default().push((index, row));
         }
         let [limit, key_limit] = if self.is_about_test { ROWS_OF_TEST } else { ROWS };
@@ -165,10 +186,17 @@ impl Excerpt {
             .find(differs);
         let differs_at = difference.and_then(|row| Some(self.step(row, None)?.time));
         let mut steps = BTreeMap::new();
-        for ((is_extra, ..), (index, row)) in ranked {
+        for ((is_extra, relevance, _), (index, row)) in ranked {
             let is_key = steps.len() < if is_extra { ROWS[1] } else { key_limit };
             if steps.len() < limit {
-                let importance = if is_key { Importance::Key } else { Importance::Minor };
+                let importance = match relevance {
+                    _ if !is_key => Importance::Minor,
+                    Relevance::Hit | Relevance::RepeatedWrite => Importance::Cause,
+                    Relevance::Repeated if self.writes.is_empty() && row.kind.is_traffic() => {
+                        Importance::Cause
+                    }
+                    _ => Importance::Key,
+                };
                 let lost_at =
                     hits.iter().find(|hit| hit.request.0 == index).and_then(|it| it.lost_at);
                 steps
@@ -176,7 +204,10 @@ impl Excerpt {
                     .or_insert_with(|| Some(self.step(&row, lost_at)?.of(importance)));
             }
         }
-        Selection { steps: steps.into_values().flatten().collect(), differs_at }
+
+        let missing = missing.iter().take(MAX_MISSING).filter_map(|row| self.step(row, None));
+        let missing = missing.map(|step| step.of(Importance::Cause));
+        Selection { steps: steps.into_values().flatten().chain(missing).collect(), differs_at }
     }
 
     /// The rows of a period, except those that differ from an earlier one only in their numbers.
@@ -186,7 +217,7 @@ impl Excerpt {
         period: &RangeInclusive<i64>,
     ) -> Vec<(Relevance, Candidate)> {
         let (mut found, mut patterns) = (Vec::new(), FxHashSet::default());
-        let (mut latest, mut last_reply) = (BTreeMap::new(), None);
+        let (mut latest, mut first_error) = (BTreeMap::new(), None);
         let mut latest_traces = BTreeMap::new();
         for (index, row) in rows {
             let Some(time_us) = row.time_us.filter(|time_us| *time_us > 0) else { continue };
@@ -220,7 +251,9 @@ impl Excerpt {
                 RowKind::Reply
                     if is_within && row.peer.as_ref().is_some_and(|it| it.as_str() == TEST) =>
                 {
-                    last_reply = Some((Relevance::LastReply, (index, node, row)));
+                    if first_error.is_none() && matches!(row.name, Some(Name::Status(500..))) {
+                        first_error = Some((Relevance::ServerError, (index, node, row)));
+                    }
                 }
                 RowKind::Log
                     if row.text.starts_with(LAUNCHER_PREFIX)
@@ -241,7 +274,7 @@ impl Excerpt {
                 _ => {}
             }
         }
-        found.into_iter().chain(last_reply).collect()
+        found.into_iter().chain(first_error).collect()
     }
 
     /// The relevance of a log line or a request, and its pattern.
@@ -274,10 +307,11 @@ impl Excerpt {
             time: Time::ZERO + elapsed,
             world_time: self.origin + elapsed,
         };
-        let quote = Piece::Value { value: clip(&message(row).0, ROW_CHARS) };
+        let text = if row.kind == RowKind::Log { message(row).0 } else { row.public_text() };
+        let quote = Piece::Value { value: clip(&text, ROW_CHARS) };
         let [logs, sent] = match row.mark {
             Some(Mark::Repeated) => ["logs again:", ", again"],
-            Some(Mark::Missing) => ["does not log", ", missing here"],
+            Some(Mark::Missing) => ["does not log", ", not sent"],
             Some(Mark::Stopped(_)) => ["no longer logs", ", never again"],
             _ => ["logs", ""],
         };
@@ -289,7 +323,7 @@ impl Excerpt {
         };
         let step = match &row.peer {
             None => Step::event(at, Some(host), text!("{} {logs} {}", name(host), quote)),
-            Some(peer) => Step::payload(
+            Some(peer) => Step::traffic(
                 at,
                 host,
                 text!("{} → {}{sent}{fate}: {}", name(host), name(peer), quote),
@@ -299,14 +333,21 @@ impl Excerpt {
     }
 }
 
-/// Adds the interrupted requests. They are ranked together, whichever nodes have sent them.
-fn with_hits(mut rows: Vec<(Relevance, Candidate)>, hits: &[Hit]) -> Vec<(Relevance, Candidate)> {
-    rows.retain(|(_, (index, ..))| hits.iter().all(|hit| hit.request.0 != *index));
-    let requests = hits.iter().map(|hit| (Relevance::Hit, hit.request.clone()));
-    let within = hits.last().and_then(|hit| Some((Relevance::Enclosing, hit.within.clone()?)));
-    rows.extend(
-        requests.chain(within).map(|(relevance, (index, row))| (relevance, (index, 0, row))),
-    );
+/// Adds the interrupted requests and the `repeated` writes. They are ranked together, whichever
+/// nodes have sent them.
+fn with_requests(
+    mut rows: Vec<(Relevance, Candidate)>,
+    hits: &[Hit],
+    repeated: Vec<(usize, Row)>,
+) -> Vec<(Relevance, Candidate)> {
+    let mut requests = Vec::from_iter(hits.iter().map(|hit| (Relevance::Hit, hit.request.clone())));
+    requests.extend(repeated.into_iter().map(|request| (Relevance::RepeatedWrite, request)));
+    rows.retain(|(_, (index, ..))| requests.iter().all(|(_, request)| request.0 != *index));
+
+    requests.extend(hits.last().and_then(|hit| Some((Relevance::Enclosing, hit.within.clone()?))));
+    for (relevance, (index, row)) in requests {
+        rows.push((relevance, (index, 0, row)));
+    }
     rows
 }
 
@@ -329,6 +370,7 @@ mod tests {
             end: None,
             is_about_test: true,
             interruptions: Vec::new(),
+            writes: WrongWrites::default(),
         };
         let row = |(kind, text): (RowKind, &str)| Row {
             time_us: Some(1_000),
@@ -338,6 +380,7 @@ mod tests {
             peer: None,
             text: text.to_owned(),
             payload_bytes: None,
+            name: None,
             mark: None,
             frames: Vec::new(),
         };

@@ -7,6 +7,7 @@ use glomers_protocol::NodeId;
 use glomers_world::internal::Frame;
 use serde::{Deserialize, Serialize};
 
+use super::source::SourceLine;
 use crate::trace::Position;
 
 /// One event of a trail.
@@ -37,11 +38,15 @@ pub struct Step {
     importance: Importance,
     #[serde(default, skip_serializing, rename = "fault")]
     is_fault: bool,
-    #[serde(skip)]
-    pub(super) has_payload: bool,
+    /// Whether it is a request or a reply on a socket.
+    #[serde(default, skip_serializing, rename = "traffic")]
+    pub(super) is_traffic: bool,
     /// Where the program was, including the frames of libraries.
     #[serde(skip)]
     pub(super) frames: Vec<Frame>,
+    /// The innermost of those frames in the project.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) source: Vec<SourceLine>,
 }
 
 /// Decides which steps a short report shows, and which a long trail omits first.
@@ -52,6 +57,8 @@ pub(super) enum Importance {
     #[default]
     Normal,
     Key,
+    /// A request that a fault has met, or that was repeated or omitted because of it.
+    Cause,
     /// An operation or a report that proves the finding.
     Witness,
 }
@@ -109,9 +116,9 @@ impl Step {
         Self { summary: Some(short), is_fault: true, ..Self::event(at, host, full) }
     }
 
-    /// A step that quotes the traffic of a socket.
-    pub(super) fn payload(at: Position, sender: &NodeId, pieces: Text) -> Self {
-        Self { has_payload: true, ..Self::event(at, Some(sender), pieces) }
+    /// A request or a reply on a socket.
+    pub(super) fn traffic(at: Position, sender: &NodeId, pieces: Text) -> Self {
+        Self { is_traffic: true, ..Self::event(at, Some(sender), pieces) }
     }
 
     pub(super) fn event(at: Position, host: Option<&NodeId>, pieces: Text) -> Self {
@@ -127,8 +134,9 @@ impl Step {
             summary: None,
             importance: Importance::Normal,
             is_fault: false,
-            has_payload: false,
+            is_traffic: false,
             frames: Vec::new(),
+            source: Vec::new(),
         }
     }
 
@@ -175,10 +183,18 @@ impl Step {
         if self.is_fault {
             value.insert("fault", true);
         }
+        if self.is_traffic {
+            value.insert("traffic", true);
+        }
+        if !self.source.is_empty() {
+            let lines = self.source.iter().map(SourceLine::to_value);
+            value.insert("source", Value::Vector(lines.collect()));
+        }
         match self.importance {
             Importance::Minor => value.insert("importance", "minor"),
             Importance::Normal => {}
             Importance::Key => value.insert("importance", "key"),
+            Importance::Cause => value.insert("importance", "cause"),
             Importance::Witness => value.insert("importance", "witness"),
         }
         value

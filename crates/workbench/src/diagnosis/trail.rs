@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 pub use super::carried::CarriedValue;
 use super::evidence::{Claim, Evidence, EvidenceKind, Suspect};
-use super::excerpt::{Excerpt, Selection};
+use super::excerpt::{Excerpt, Selection, WrongWrites};
 use super::execution::StackFinder;
 use super::experiment;
 use super::losses::Losses;
@@ -21,6 +21,7 @@ pub use super::step::Step;
 use super::step::{self, Importance};
 use super::story::Story;
 pub(crate) use super::wording::name;
+use crate::plan::cases::Effect;
 use crate::text::count;
 use crate::trace::rows::{self, Log, Row, RowSources, microseconds};
 
@@ -71,7 +72,7 @@ pub struct Details {
     #[serde(skip)]
     suspect: Option<Suspect>,
     #[serde(skip)]
-    excerpt: Option<Excerpt>,
+    pub(super) excerpt: Option<Excerpt>,
     #[serde(skip)]
     losses: Losses,
     #[serde(skip)]
@@ -151,6 +152,13 @@ impl Trail {
         self
     }
 
+    /// Makes the writes behind a difference in the data steps of the trail.
+    pub(crate) fn explain_effect(&mut self, effect: &Effect) {
+        if let Some(excerpt) = &mut self.details.excerpt {
+            excerpt.writes = WrongWrites::of(effect);
+        }
+    }
+
     /// Adds a few lines that the servers logged between the first key step and the last. `open`
     /// returns a node's log, whose lines begin with their virtual time. Does nothing unless the run
     /// had TCP traffic, or if called again.
@@ -202,9 +210,10 @@ impl Trail {
         const TICK: Duration = Duration::from_micros(1);
         let Some(excerpt) = self.details.excerpt.take() else { return };
         let key = self.key_steps(MAX_STEPS);
-        let first = key
-            .iter()
-            .find(|step| excerpt.is_about_test || !step.is_fault() || step.is_essential());
+        let first = match excerpt.is_about_test {
+            true => self.steps.first(),
+            false => key.iter().copied().find(|step| !step.is_fault() || step.is_essential()),
+        };
         let Some((first, last)) = first.zip(key.last()) else { return };
         let Selection { steps, differs_at } = excerpt.select(rows, first.time..=last.time);
         // The fault before a difference matters more than the last ones of the run.
@@ -307,18 +316,21 @@ impl Trail {
     /// closest faults, the steps of the cause, and further faults. Print each as its time, its
     /// [`route`](Step::route) and its [`summary`](Step::summary).
     pub fn key_steps(&self, limit: usize) -> Vec<&Step> {
-        let is_key = |step: &Step| step.importance() == Importance::Key && !step.is_fault();
+        let is_key = |step: &Step| {
+            matches!(step.importance(), Importance::Key | Importance::Cause) && !step.is_fault()
+        };
         let needs_context = self.cause().is_none() && !self.steps.iter().any(is_key);
         let rank = |step: &Step| match (step.importance(), step.is_fault()) {
             (Importance::Witness, _) => Some(0),
             (Importance::Key, true) => Some(1),
-            (Importance::Key, false) => Some(2),
-            (Importance::Normal, true) => Some(3),
-            (Importance::Normal, false) => needs_context.then_some(4),
+            (Importance::Cause, _) => Some(2),
+            (Importance::Key, false) => Some(3),
+            (Importance::Normal, true) => Some(4),
+            (Importance::Normal, false) => needs_context.then_some(5),
             (Importance::Minor, _) => None,
         };
         let mut chosen: Vec<usize> = Vec::new();
-        for next in 0..=4 {
+        for next in 0..=5 {
             let indices = 0..self.steps.len();
             let mut peers = indices.filter(|at| rank(&self.steps[*at]) == Some(next)).collect();
             step::remove_middle(&mut peers, limit - chosen.len());
@@ -339,22 +351,12 @@ impl Trail {
         self.conclusions.iter().zip(pieces).map(|(sentence, pieces)| pieces.or_plain(sentence))
     }
 
-    /// The trail as the results store it under `:trail`. Results get shared, so they omit the steps
-    /// that quote the traffic of sockets.
+    /// The trail as the results store it under `:trail`.
     pub fn to_value(&self) -> Value {
         let pieces = self.details.conclusion_pieces.iter().map(Text::to_value).collect();
         let mut value = Value::record([
             ("subject", Value::from(self.subject.as_str())),
-            (
-                "steps",
-                Value::Vector(
-                    self.steps
-                        .iter()
-                        .filter(|step| !step.has_payload)
-                        .map(Step::to_value)
-                        .collect(),
-                ),
-            ),
+            ("steps", Value::Vector(self.steps.iter().map(Step::to_value).collect())),
             ("left-out", self.left_out.into()),
             ("conclusions", self.conclusions.clone().into()),
             ("conclusion-pieces", Value::Vector(pieces)),

@@ -3,6 +3,7 @@
 mod assertion;
 mod cause;
 mod data;
+mod hints;
 mod ruling;
 #[cfg(test)]
 pub(crate) mod samples;
@@ -142,6 +143,14 @@ impl CaseResult {
     pub(crate) fn explanation(&self) -> String {
         let reason = self.reason.sentence();
         self.flaw.map_or(reason.to_owned(), |flaw| format!("{reason} {}", flaw.sentence()))
+    }
+
+    /// What to change, without the prefix `hint:`.
+    pub(crate) fn hint(&self) -> Option<&'static str> {
+        match self.effect() {
+            Some(effect) => Some(hints::of_effect(effect.extent, effect.is_acknowledged)),
+            None => hints::of_reason(self.reason),
+        }
     }
 
     /// The rest of a sentence that begins with "The test".

@@ -117,6 +117,11 @@ impl Entry {
         }
     }
 
+    /// Whether its protocol is known, so that its name has none of its values.
+    pub(crate) fn is_decoded(&self) -> bool {
+        self.id.is_some() || name::is_route(&self.name)
+    }
+
     /// The shortest [`Selector::FirstWords`] that it matches.
     pub(crate) fn first_word(&self) -> Option<&str> {
         self.first_words.name.split_whitespace().next()
@@ -166,6 +171,11 @@ impl Tracker {
     fn new(world: &mut World, decoder: &Decoder) -> Self {
         let secrets = surroundings(world).secrets.clone();
         Self { decoder: decoder.clone(), secrets, ..Self::default() }
+    }
+
+    /// A tracker for captured traffic, which it must read from the start.
+    pub(crate) fn of_capture(secrets: Secrets) -> Self {
+        Self { decoder: Decoder::new(true), secrets, ..Self::default() }
     }
 
     /// The last request on a connection, or its reply.

@@ -18,7 +18,7 @@ const MAX_NODES: usize = 10;
 /// This much TCP traffic counts as one message.
 const BYTES_PER_MESSAGE: u64 = 100;
 
-/// Replays a small invalid run with faults, and adds the result to its trail and its results; see
+/// Replays a small failed run with faults, and adds the result to its trail and its results; see
 /// [`Trail::experiment`].
 ///
 /// If the cause is a dropped message, the replay delivers it. If that does not help, or there is no
@@ -39,7 +39,7 @@ pub fn run_experiment_with(
 ) {
     let is_small = message_count(conclusion) <= MAX_MESSAGES && plan.nodes.len() <= MAX_NODES;
     let has_faults = !conclusion.faults.text().trim().is_empty();
-    let (Some(trail), Some(failure)) = (&mut conclusion.trail, &conclusion.failure) else { return };
+    let Some(trail) = &mut conclusion.trail else { return };
     if !(is_small || plan.has_test()) || !has_faults {
         return;
     }
@@ -55,8 +55,7 @@ pub fn run_experiment_with(
     trail.details.experiment = delivered.or_else(|| {
         let replay = run_without_faults(&CheckedPlan::new(calm).ok()?)?;
         match &replay.failure {
-            Some(other) => failure
-                .is_shown_by(other)
+            Some(other) => (conclusion.failure.as_ref()?.is_shown_by(other))
                 .then(|| "Without faults, the test fails in the same way.".into()),
             None => (replay.validity == Validity::Valid)
                 .then(|| "Without faults, the same test passes.".into()),

@@ -20,8 +20,8 @@ use std::iter;
 
 use glomers_node::Time;
 use glomers_protocol::NodeId;
-use glomers_protocol::text::count;
-use glomers_world::internal::{Frame, Stacks};
+use glomers_protocol::text::{count, escape};
+use glomers_world::internal::{Frame, Secrets, Stacks};
 use glomers_world::journal::Record;
 
 pub use self::comparison::Differences;
@@ -30,6 +30,7 @@ use self::logs::Logs;
 pub use self::logs::{Log, restamp};
 pub use self::payloads::Payloads;
 use super::Reader;
+use crate::plan::commit_name;
 
 /// A host's rows in this time before a fault show what the fault has interrupted.
 pub(crate) const RECENT_US: i64 = 2_000_000;
@@ -52,10 +53,23 @@ pub struct Row {
     pub text: String,
     /// The size of the data that `text` shows, if it is from a socket. It may hold passwords.
     pub payload_bytes: Option<u64>,
+    /// What its payload is called, in a run with a test program.
+    pub(crate) name: Option<Name>,
     /// How it differs from the run without faults.
     pub mark: Option<Mark>,
     /// The stack of a request's sender, or that of a logged error. Empty if it is unknown.
     pub frames: Vec<Frame>,
+}
+
+/// What a request or a reply is called.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Name {
+    /// A request in a known protocol. Its name has no data.
+    Decoded(String),
+    /// The first words of any other request. All but the first may be data.
+    FirstWords(String),
+    /// The status of a reply of HTTP.
+    Status(u16),
 }
 
 /// What a [`Row`] is.
@@ -105,6 +119,8 @@ pub struct RowSources<'a> {
     pub payloads: Payloads<'a>,
     /// The stacks of the threads that have sent requests.
     pub stacks: Stacks,
+    /// The credentials that the name of a request must not have.
+    pub secrets: Secrets,
     /// Whether the operations are executions of a test program.
     pub has_test: bool,
     /// Whether JSON messages get rows.
@@ -138,7 +154,7 @@ pub fn microseconds(time: Time) -> i64 {
 }
 
 impl Row {
-    fn new(kind: RowKind, host: Option<NodeId>, text: String) -> Self {
+    pub(crate) fn new(kind: RowKind, host: Option<NodeId>, text: String) -> Self {
         Self {
             time_us: None,
             sequence: u64::MAX,
@@ -147,17 +163,28 @@ impl Row {
             peer: None,
             text,
             payload_bytes: None,
+            name: None,
             mark: None,
             frames: Vec::new(),
         }
     }
 
-    /// The row with the size of its payload instead of the content, for sharing.
+    /// The row for sharing, with the name or the size of its payload instead of the content.
     #[must_use]
     pub fn without_payload(self) -> Self {
-        match self.payload_bytes {
-            Some(bytes) => Self { text: count(bytes, "byte"), ..self },
-            None => self,
+        Self { text: self.public_text(), ..self }
+    }
+
+    /// Its text without the content of a payload.
+    pub(crate) fn public_text(&self) -> String {
+        match (&self.name, self.payload_bytes) {
+            (Some(Name::Decoded(name)), _) => escape(&commit_name::label(name)).into_owned(),
+            (Some(Name::FirstWords(words)), _) => {
+                escape(words.split(' ').next().unwrap_or_default()).into_owned()
+            }
+            (Some(Name::Status(status)), _) => format!("status {status}"),
+            (None, Some(bytes)) => count(bytes, "byte"),
+            (None, None) => self.text.clone(),
         }
     }
 }

@@ -17,6 +17,7 @@ use super::warnings::{self, Warning};
 use super::{last_errors, results, sentence};
 use crate::diagnosis;
 use crate::diagnosis::trail::Trail;
+use crate::plan::cases::{CaseVerdict, Effect};
 use crate::plan::{FaultScript, Plan};
 use crate::run::{Ended, Ending};
 
@@ -202,9 +203,9 @@ impl Conclusion {
         self.headline.iter().chain(&self.findings)
     }
 
-    /// For an invalid run, reconstructs the trail of the first finding that has one. Adds it to the
-    /// results as `:trail`, except in Maelstrom's mode. Reads the journal twice, or more often if
-    /// the first findings yield no trail.
+    /// For an invalid run, or a test's failure that needs review, reconstructs the trail of the
+    /// first finding that has one. Adds it to the results as `:trail`, except in Maelstrom's mode.
+    /// Reads the journal twice, or more often if the first findings yield no trail.
     pub fn explain<R: IntoIterator<Item = Record>>(
         &mut self,
         mut journal: impl FnMut() -> R,
@@ -212,7 +213,7 @@ impl Conclusion {
     ) {
         /// How many findings are tried.
         const MAX_TRIED: usize = 4;
-        if self.validity != Validity::Invalid {
+        if self.validity != Validity::Invalid && !self.needs_review() {
             return;
         }
         let findings = self.all_findings().filter(|finding| diagnosis::has_trail(finding));
@@ -220,8 +221,28 @@ impl Conclusion {
             .take(MAX_TRIED)
             .find_map(|finding| diagnosis::trail_of_finding(&mut journal, finding));
         self.trail = trail;
+        if let (Some(trail), Some(effect)) = (&mut self.trail, effect_of(&self.facts)) {
+            trail.explain_effect(effect);
+        }
         if let (Some(trail), Mode::Strict) = (&self.trail, mode) {
             add_entry(&mut self.results, "trail", trail.to_value());
         }
     }
+
+    /// Whether the judge has left a failure of a test program to the user.
+    fn needs_review(&self) -> bool {
+        let mut rulings = self.facts.rulings.iter();
+        self.validity == Validity::Unknown
+            && rulings.any(|ruling| ruling.reason.verdict() == CaseVerdict::Review)
+    }
+}
+
+/// The effect on the data that the most serious ruling of a run has found, if any.
+fn effect_of(facts: &Facts) -> Option<&Effect> {
+    let effects = facts
+        .rulings
+        .iter()
+        .filter_map(|ruling| Some((ruling.reason.verdict(), ruling.cause.as_ref()?.effect()?)));
+    let (verdict, effect) = effects.min_by_key(|(verdict, _)| *verdict)?;
+    (verdict.validity() != Validity::Valid).then_some(effect)
 }

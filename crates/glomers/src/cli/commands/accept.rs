@@ -23,11 +23,12 @@ const HEADER: &str = "\
 /// The options of `glomers accept`.
 #[derive(Debug, Args)]
 pub(crate) struct AcceptArguments {
-    /// The names or numbers of the rows [default: all that need review, except effects on data].
-    #[arg(value_name = "ROW", value_delimiter = ',')]
+    /// The names or numbers of the findings [default: all that need review, except effects on
+    /// data].
+    #[arg(value_name = "FINDING", value_delimiter = ',')]
     rows: Vec<String>,
 
-    /// A table or a field of a row, such as `jobs.attempts`, that may differ in any operation.
+    /// A table or a field of a finding, such as `jobs.attempts`, that may differ in any operation.
     #[arg(long, value_name = "NAME")]
     data: Vec<String>,
 
@@ -66,7 +67,8 @@ impl AcceptArguments {
                 .map_err(|error| refusal(&format!("can't write {shown}: {error}.")))?;
             output::print(&format!("{report}\nAdded to {}:\n\n", escape(&shown)))?;
             output::print_document([header, &added].concat().trim_start())?;
-            report = format!("\nCommit {}. Later sweeps report only new rows.\n", escape(&shown));
+            report =
+                format!("\nCommit {}. Later sweeps report only new findings.\n", escape(&shown));
         }
         if self.rows.is_empty() {
             report += &describe_remaining(&latest.rows, &known);
@@ -79,7 +81,7 @@ impl AcceptArguments {
         let store = shell::path(&self.store.path);
         let latest = LatestRows::read(&self.store.path).map_err(|_| {
             refusal(&format!(
-                "{store} has no rows. First sweep a cluster file, or merge its shards."
+                "{store} has no findings. First sweep a cluster file, or merge its shards."
             ))
         })?;
         if !latest.cluster.is_file() {
@@ -120,17 +122,17 @@ fn find<'a>(
     let earlier = latest.earlier_rows().find(is_meant).filter(|it| !it.1.is_accepted(known));
     let problem = match (current, earlier.filter(|_| number.is_some())) {
         (Some((_, current)), Some((_, earlier))) if current.name != earlier.name => format!(
-            "row {word} is {} in the latest sweep, but {} in the longer sweep before it. Give the \
-             row's name instead.",
+            "finding {word} is {} in the latest sweep, but {} in the longer sweep before it. Give \
+             the finding's name instead.",
             label(current),
             label(earlier)
         ),
         (None, Some((_, earlier))) => format!(
-            "the latest sweep has no row {word}. In the longer sweep before it, that is {}. Give \
-             the row's name instead.",
+            "the latest sweep has no finding {word}. In the longer sweep before it, that is {}. \
+             Give the finding's name instead.",
             label(earlier)
         ),
-        (None, None) if earlier.is_none() => format!("the latest sweep has no row {word}."),
+        (None, None) if earlier.is_none() => format!("the latest sweep has no finding {word}."),
         _ => return Ok(earlier.into_iter().chain(current).collect()),
     };
     Err(refusal(&problem))
@@ -144,7 +146,7 @@ fn data_entry(name: &str, latest: &LatestRows) -> Result<Accepted, CliError> {
     if names.iter().any(|name| entry.covers_data(name)) {
         return Ok(entry);
     }
-    let problem = format!("no row of the latest sweep has a difference in `{name}`.");
+    let problem = format!("no finding of the latest sweep has a difference in `{name}`.");
     Err(refusal(&match names.is_empty() {
         true => problem,
         false => {
@@ -157,10 +159,10 @@ fn announcement(number: usize, row: &CaseRow) -> String {
     let is_short = row.headline().len() <= row.title().len();
     let cause = if is_short { row.headline() } else { row.title() };
     let caveat = match row.verdict {
-        CaseVerdict::Wrong => "  This row is wrong, so sweeps will pass despite a known bug.\n",
+        CaseVerdict::Wrong => "  This finding is a bug, and sweeps will now pass despite it.\n",
         _ => "",
     };
-    format!("Accepted row {number}: {}\n{caveat}", escape(&cause))
+    format!("Accepted finding {number}: {}\n{caveat}", escape(&cause))
 }
 
 /// Adds the new entries of a row to `known`, and returns their text.
@@ -178,12 +180,13 @@ fn add_entries(row: &CaseRow, known: &mut Vec<Accepted>) -> String {
 
 fn describe_remaining(rows: &[CaseRow], known: &[Accepted]) -> String {
     let remaining = (1..).zip(rows).filter(|(_, row)| !row.is_accepted(known));
-    let line = |(number, row): Numbered<'_>| format!("  row {number}: {}\n", escape(&label(row)));
+    let line =
+        |(number, row): Numbered<'_>| format!("  finding {number}: {}\n", escape(&label(row)));
     let lines = String::from_iter(remaining.map(line));
     if lines.is_empty() {
         return lines;
     }
-    format!("\nA wrong row or an effect on data is accepted only by its name or number:\n{lines}")
+    format!("\nA bug or an effect on data is accepted only by its name or number:\n{lines}")
 }
 
 fn label(row: &CaseRow) -> String {

@@ -77,7 +77,7 @@ impl MergeArguments {
         }
         let workload = header.as_ref().map_or("", Header::workload);
         let roster = header.as_ref().map(|it| it.roster.clone()).unwrap_or_default();
-        let mut summary = Summary::of_sweep(workload, &seeds, &report, roster, 0);
+        let mut summary = Summary::of_sweep(workload, &seeds, &report, roster, 0, false);
         // The results of earlier versions don't show which entries they have matched.
         summary.notes.extend(current.map(|_| notes));
         let argv = current.map(|header| header.argv.as_slice());

@@ -83,6 +83,7 @@ fn explain_findings(directory: &Path, run: &RunFile) -> io::Result<Vec<String>> 
     let headline = why::headline(directory, run);
     let mut explained: Vec<&Finding> = Vec::new();
     let mut first_trail = None;
+    let mut stored = why::stored(directory);
     // Among servers, further trails would repeat the same faults and log lines.
     let max_trails = if run.plan.has_tcp() { 1 } else { MAX_TRAILS };
     for (index, finding) in headline.iter().chain(&run.findings).enumerate() {
@@ -99,6 +100,7 @@ fn explain_findings(directory: &Path, run: &RunFile) -> io::Result<Vec<String>> 
         }
         explained.push(finding);
         if let Some(trail) = why::finding(directory, finding)? {
+            let trail = stored.take().unwrap_or(trail);
             sections.push(full::trail(&trail, columns()));
             first_trail.get_or_insert(trail);
         }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use glomers_check::{Finding, Validity};
 use glomers_protocol::text;
 
+use self::github::Annotation;
 use super::output;
 use super::verdict::{Format, full};
 use crate::cli::error::CliError;
@@ -39,6 +40,8 @@ pub(crate) struct RunResult {
     pub(crate) explanation: String,
     /// The command that reproduces the run.
     pub(crate) again: String,
+    /// The lines of the project that its explanation names.
+    pub(crate) annotations: Vec<Annotation>,
 }
 
 impl RunResults {
@@ -57,6 +60,7 @@ impl RunResults {
             explanation: anstream::adapter::strip_str(&full::explanation(report, "", None))
                 .to_string(),
             again: shell::command_line(&report.argv),
+            annotations: Annotation::of_run(conclusion.validity, &conclusion.sentence, report),
         });
     }
 

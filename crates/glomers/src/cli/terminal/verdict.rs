@@ -8,6 +8,7 @@ pub(crate) mod full;
 pub(crate) mod metrics;
 pub(crate) mod next;
 pub(crate) mod screen;
+mod steps;
 
 use std::io;
 use std::os::fd::AsFd;

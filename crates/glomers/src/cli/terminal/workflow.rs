@@ -13,6 +13,17 @@ pub(crate) fn command(name: &str, title: &str, message: &str) -> String {
     format!("::{name} title={}::{}", property(title), data(message))
 }
 
+/// Like [`command`], at a file of the repository and a line of it.
+pub(crate) fn command_at(
+    name: &str,
+    (file, line): (&str, u32),
+    title: &str,
+    message: &str,
+) -> String {
+    let (file, title) = (property(file), property(title));
+    format!("::{name} file={file},line={line},title={title}::{}", data(message))
+}
+
 /// Escapes the message of a command into one line.
 fn data(text: &str) -> String {
     text.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A")
@@ -43,6 +54,10 @@ mod tests {
         assert_eq!(
             command("error", "a: b, c", "100 %\r\n::x::"),
             "::error title=a%3A b%2C c::100 %25%0D%0A::x::"
+        );
+        assert_eq!(
+            command_at("error", ("a,b::\n.py", 7), "c", "d"),
+            "::error file=a%2Cb%3A%3A%0A.py,line=7,title=c::d"
         );
         let output = "n1: fine\n  ::stop-commands::x\n a ##[error]b";
         assert_eq!(defuse(output), "n1: fine\n  \\::stop-commands::x\n a ##\\[error]b");

@@ -2,6 +2,7 @@
 
 use glomers_check::Text;
 use glomers_workbench::diagnosis::trail::{Step, Trail};
+use glomers_workbench::internal::{SourceLine, source_lines};
 
 use super::links::{Span, linked};
 use crate::report::pictures::axis::grouped;
@@ -34,6 +35,8 @@ pub(super) struct Row {
     /// The step in a few words, and in full.
     pub(super) summary: String,
     pub(super) text: String,
+    /// The lines of the project at which it happened.
+    pub(super) source: Vec<SourceLine>,
     pub(super) is_key: bool,
     pub(super) is_witness: bool,
     pub(super) is_dropped: bool,
@@ -73,6 +76,7 @@ impl Row {
             route: step.route().map(|route| route.to_string()),
             summary: step.summary().to_string(),
             text: step.text.clone(),
+            source: source_lines(step).to_vec(),
             is_key,
             is_witness: step.is_witness(),
             is_dropped: !step.lost.is_empty(),

@@ -13,7 +13,9 @@ use glomers_protocol::text::{escape, grouped};
 use glomers_workbench::internal::rows::{
     self, Differences, Log, Payloads, Row, RowKind, RowSources,
 };
-use glomers_world::World;
+use glomers_workbench::internal::secrets;
+use glomers_world::internal::Secrets;
+use glomers_world::{HAS_SUPERVISOR, World};
 
 use super::journal::Journal;
 use super::manifest::{RunClock, RunFile};
@@ -72,6 +74,7 @@ pub(crate) struct Timeline {
     directory: PathBuf,
     clock: RunClock,
     has_test: bool,
+    secrets: Secrets,
     /// Whether JSON messages get rows. Those of a test program's launcher never do.
     pub(crate) has_messages: bool,
     /// The directory of the run to compare with.
@@ -85,10 +88,14 @@ impl Timeline {
     pub(crate) fn of(directory: &Path) -> Self {
         let run = RunFile::read(directory).ok();
         let other = directory.join(files::WITHOUT_FAULTS);
+        // Only the requests of a test program get names.
+        let plan = run.as_ref().map(|run| &run.plan).filter(|it| HAS_SUPERVISOR && it.has_test());
+        let secrets = plan.and_then(|plan| Some(secrets(plan.cluster.as_ref()?, &plan.nodes)));
         Self {
             directory: directory.to_owned(),
             clock: run.as_ref().map(|run| run.clock).unwrap_or_default(),
             has_test: run.as_ref().is_some_and(|run| run.plan.has_test()),
+            secrets: secrets.unwrap_or_default(),
             has_messages: run.is_some_and(|run| run.plan.host_kind().has_servers()),
             without_faults: is_folder(&other).then_some(other),
             log_bytes: MAX_LOG_BYTES,
@@ -128,6 +135,18 @@ impl Timeline {
         Ok([problems, notes].concat())
     }
 
+    /// Passes the rows of the run without faults to `consume`, if that run is stored.
+    ///
+    /// # Errors
+    /// If its journal can't be opened.
+    pub(crate) fn read_without_faults(
+        &self,
+        consume: &mut dyn FnMut(&mut dyn Iterator<Item = Row>),
+    ) -> io::Result<()> {
+        let Some(other) = &self.without_faults else { return Ok(()) };
+        self.read_in(other, consume).map(drop)
+    }
+
     fn read_in(
         &self,
         directory: &Path,
@@ -140,6 +159,7 @@ impl Timeline {
                 logs: self.open_logs(directory, &mut notes),
                 payloads: payloads(directory),
                 stacks: stacks::read(directory),
+                secrets: self.secrets.clone(),
                 has_test: self.has_test,
                 has_messages: self.has_messages && !self.has_test,
             };

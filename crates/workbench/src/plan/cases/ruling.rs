@@ -57,8 +57,8 @@ impl Reason {
         match self {
             Self::Arrival | Self::Transient => (
                 Wrong,
-                "The case passes if the request is lost, and fails if the request takes effect \
-                 despite the fault.",
+                "The request took effect despite the fault. The case passes if the request itself \
+                 is lost.",
             ),
             Self::Lasting => {
                 (Wrong, "The case gets this result even if it asks after the recovery.")
@@ -76,11 +76,7 @@ impl Reason {
             Self::Open => {
                 (Review, "No failed request explains this. A sweep examines such failures.")
             }
-            Self::Effect => (
-                Review,
-                "The data differs from that without the fault. No assertion proves that this does \
-                 harm.",
-            ),
+            Self::Effect => (Review, "Only you can decide whether this difference does harm."),
             Self::Undecided | Self::InVain => (
                 Review,
                 "No experiment decides whether that is an honest error, a wrong answer or lost \

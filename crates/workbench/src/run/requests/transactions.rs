@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::name;
+use crate::plan::commit_name::{AFTER, SEPARATOR, is_commit};
 
-/// No name has this, so it separates the writes of a transaction.
-pub(crate) const SEPARATOR: &str = "; ";
 /// Later statements of a transaction are ignored.
 const MAX_STATEMENTS: usize = 32;
 const BEGINNINGS: [&str; 3] = ["BEGIN", "MULTI", "START TRANSACTION"];
@@ -62,6 +61,14 @@ impl Transactions {
         let statements = if writes.is_empty() { reads } else { writes };
         (is_commit(name) && !statements.is_empty()).then(|| statements.join(SEPARATOR))
     }
+
+    /// Like [`observe`](Self::observe), but returns the name of the request with those writes.
+    pub(crate) fn name(&mut self, connection: Option<u64>, name: &str, is_synced: bool) -> String {
+        match self.observe(connection, name, is_synced) {
+            Some(writes) => format!("{name}{AFTER}{writes}"),
+            None => name.to_owned(),
+        }
+    }
 }
 
 impl Transaction {
@@ -85,11 +92,6 @@ impl Transaction {
             names.push(statement.to_owned());
         }
     }
-}
-
-/// Whether a request with this name ends a transaction, and so does not say what it writes.
-pub(crate) fn is_commit(name: &str) -> bool {
-    ["COMMIT", "END", "EXEC"].iter().any(|it| begins_with(name, it))
 }
 
 /// Whether it undoes a whole transaction, and not only the part since a savepoint.

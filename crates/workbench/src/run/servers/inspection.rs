@@ -27,6 +27,12 @@ pub(crate) fn has_secrets(file: &ClusterFile, nodes: &[NodeId]) -> bool {
     !secrets.is_empty()
 }
 
+/// The credentials in the variables of these nodes.
+pub fn secrets(file: &ClusterFile, nodes: &[NodeId]) -> Secrets {
+    let servers = Servers::with_logs(file, nodes, Logs::default());
+    servers.map(|servers| servers.secrets()).unwrap_or_default()
+}
+
 /// The key `build` of a test.
 #[derive(Debug)]
 pub struct Build {

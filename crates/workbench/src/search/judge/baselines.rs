@@ -212,10 +212,7 @@ impl FixedParts {
             if request.content.is_preparation {
                 return name;
             }
-            match transactions.observe(request.connection, &name, synced_at.is_some()) {
-                Some(writes) => format!("{name} after {writes}"),
-                None => name,
-            }
+            transactions.name(request.connection, &name, synced_at.is_some())
         };
         exchanges.iter().map(name).collect()
     }

@@ -8,9 +8,9 @@ use glomers_protocol::NodeId;
 use super::points::causes_sync;
 use crate::plan::PlannedHost;
 use crate::plan::cluster_file::TEST;
+use crate::plan::commit_name::is_commit;
 use crate::plan::service::{Point, PointKind};
 use crate::run::requests::bypass::bypassed_stores;
-use crate::run::requests::transactions::is_commit;
 use crate::run::requests::{Entry, Exchange, name};
 use crate::run::test_host::CaseRun;
 

@@ -7,9 +7,9 @@ use glomers_protocol::NodeId;
 
 use super::trial::{Action, ERRORS_OF_LEAK, Pass, Trial};
 use crate::plan::cluster_file::TEST;
+use crate::plan::commit_name::is_commit;
 use crate::plan::service::{Point, PointKind, Survey};
 use crate::plan::{Plan, PlannedHost};
-use crate::run::requests::transactions::is_commit;
 use crate::run::requests::{MIN_WAIT, name};
 
 /// The order of the faults at one point, on the scale of the penalties for points.
@@ -36,7 +36,7 @@ struct Ranking<'a> {
     /// Whether the test ends at its first failed request, and no check follows.
     is_fragile: bool,
     /// The writes that have their first fault.
-    covered: BTreeSet<String>,
+    covered: BTreeSet<(String, Option<String>)>,
 }
 
 /// Writes come first, and routine requests last. The first fault of a write is its lost reply,
@@ -133,7 +133,9 @@ impl<'a> Ranking<'a> {
         trial.loses_retries = is_lost_request && loses_retries(self.survey, point);
 
         let is_write = self.survey.is_write(point);
-        let is_first = is_write && self.covered.insert(point.to_string());
+        // The name of a commit has only the tables of its writes.
+        let write = (point.to_string(), point.context.after.clone());
+        let is_first = is_write && self.covered.insert(write);
         let leads_to_write = point.causes_sync && point.after_kill_of.is_none();
         if self.may_be_fixture(point) {
             trial.pass = if is_first { Pass::Likely } else { Pass::Rest };

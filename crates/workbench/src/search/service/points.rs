@@ -7,8 +7,9 @@ use glomers_protocol::NodeId;
 
 use crate::plan::PlannedHost;
 use crate::plan::cluster_file::TEST;
+use crate::plan::commit_name::{SEPARATOR, is_commit};
 use crate::plan::service::{Context, Point, PointKind, role};
-use crate::run::requests::transactions::{SEPARATOR, Transactions, is_commit};
+use crate::run::requests::transactions::Transactions;
 use crate::run::requests::{Entry, StatementDigest, name};
 use crate::run::test_host::{CaseRun, likely_case};
 

@@ -10,7 +10,7 @@ use crate::plan::cluster_file::TEST;
 use crate::plan::service::{DOWNTIME, Point, PointKind, Survey};
 use crate::plan::span::Span;
 use crate::plan::test::CaseScope;
-use crate::plan::{FaultScript, OperatorCommand, Plan, PlannedHost, PlannedOperation};
+use crate::plan::{FaultScript, OperatorCommand, Plan, PlannedHost, PlannedOperation, commit_name};
 use crate::run::account::{Account, Omission};
 use crate::run::nemeses::OPERATOR;
 use crate::run::requests::RETRY_WINDOW;
@@ -418,10 +418,9 @@ impl fmt::Display for Point {
             PointKind::Sync => write!(formatter, "the sync after {src} → {dest} {words:?}")?,
             _ => write!(formatter, "{src} → {dest} {words:?}")?,
         }
-        self.context
-            .after
-            .iter()
-            .try_for_each(|request| write!(formatter, " after {request:?}"))?;
+        if let Some(writes) = &self.context.after {
+            write!(formatter, " of {}", commit_name::tables(writes))?;
+        }
         self.after_kill_of
             .iter()
             .try_for_each(|host| write!(formatter, " after a kill of {host}"))?;

@@ -40,7 +40,7 @@ impl Acceptance {
             seeds => format!(
                 "In {}, a server had an accepted failure. A run usually ends there, so it tests \
                  less.\n\n",
-                count(seeds as u64, "seed")
+                count(seeds as u64, "run")
             ),
         }
     }
@@ -52,7 +52,7 @@ impl Acceptance {
             return String::new();
         }
         let entries = count(unused.len() as u64, "accepted failure");
-        let mut text = format!("{entries} matched nothing in these seeds:\n");
+        let mut text = format!("{entries} matched nothing in this sweep:\n");
         for entry in unused.iter().take(MAX_LISTED) {
             let _ = writeln!(text, "  {}", excerpt(entry.title(), TITLE_CHARS));
         }

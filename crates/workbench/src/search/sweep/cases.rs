@@ -88,10 +88,10 @@ impl CaseTable {
         let cases = count(named.len() as u64, "case");
         let mut text = format!("Faults reached {tried} of {cases}: {}.\n", all.counts());
         if let Some(whole) = whole.first() {
-            let seeds = count(whole.seeds.iter().sum(), "seed");
+            let runs = count(whole.seeds.iter().sum(), "run");
             let _ = writeln!(
                 text,
-                "In {seeds}, the test's results don't show which case met the fault."
+                "In {runs}, the test's results don't show which case met the fault."
             );
         }
         if all.worst()?.validity() == Validity::Valid

@@ -130,7 +130,7 @@ impl<'a> PlanCoverage<'a> {
     }
 
     /// After how many faults the data was compared. `None` for the results of earlier versions.
-    fn compared(&self) -> Option<usize> {
+    pub fn compared(&self) -> Option<usize> {
         let compared = self.checks.values().filter(|check| check.is_compared);
         (!self.checks.is_empty()).then(|| compared.count())
     }
@@ -151,9 +151,8 @@ impl<'a> PlanCoverage<'a> {
         let gaps = counts.into_iter().map(|(gap, faults)| gap.sentence(&count(faults, "fault")));
         let mut sentences = Vec::from_iter(self.blind_spots.iter().cloned().chain(gaps));
         if self.random_seeds > 0 && self.compared() > Some(0) {
-            let seeds = count(self.random_seeds, "random seed");
-            sentences
-                .push(format!("the data of {seeds}: it is read only after a failed assertion"));
+            let runs = self.random_runs();
+            sentences.push(format!("the data of {runs}: it is read only after a failed assertion"));
         }
         sentences
     }
@@ -164,7 +163,22 @@ impl<'a> PlanCoverage<'a> {
     }
 
     pub(super) fn total(&self) -> String {
-        format!("Tried {}, and {}", self.fraction(), count(self.random_seeds, "random seed"))
+        if self.has_episodes() {
+            format!("Tried {}, and {}", self.fraction(), count(self.random_seeds, "random seed"))
+        } else if self.random_seeds > 0 {
+            format!("Tried {}, and {}", self.fraction(), self.random_runs())
+        } else {
+            format!("Tried {}", self.fraction())
+        }
+    }
+
+    fn random_runs(&self) -> String {
+        format!("{} with random faults", count(self.random_seeds, "run"))
+    }
+
+    /// How many planned faults were tried, and how many the plan has.
+    pub fn counts(&self) -> (usize, usize) {
+        (self.tried.len(), self.size.trials)
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -250,11 +264,11 @@ impl<'a> PlanCoverage<'a> {
         let overlap = match (self.overlapping_seeds, self.no_overlap) {
             (0, Some(reason)) => format!("none, because {reason}"),
             (seeds, Some(_)) => {
-                format!("{}; the test fails concurrently with itself", count(seeds, "seed"))
+                format!("{}; the test fails concurrently with itself", count(seeds, "run"))
             }
-            (seeds, None) => count(seeds, "seed"),
+            (seeds, None) => count(seeds, "run"),
         };
-        rows.extend([("longest outage", outages), ("overlap", overlap)]);
+        rows.extend([("longest outage", outages), ("concurrent", overlap)]);
         rows
     }
 }
@@ -265,8 +279,11 @@ impl fmt::Display for PlanCoverage<'_> {
         let PlanSize { points, trials, seeds, .. } = self.size;
         writeln!(formatter, "{}:", self.total())?;
         let mut row = |name: &str, text: &str| writeln!(formatter, "  {name:16}{}", escape(text));
-        let kind = if self.has_episodes() { "events" } else { "requests and syncs" };
-        row("points", &format!("{} of {points} distinct {kind}", self.points.len()))?;
+        let (label, kind) = match self.has_episodes() {
+            true => ("points", "events"),
+            false => ("targets", "requests and syncs"),
+        };
+        row(label, &format!("{} of {points} distinct {kind}", self.points.len()))?;
         match self.table.map(|table| table.known_cells) {
             None => self.service_rows().iter().try_for_each(|(name, text)| row(name, text))?,
             Some(0) => {}

@@ -40,6 +40,15 @@ pub struct Report {
     skipped: u64,
 }
 
+/// What a report counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Unit {
+    /// Seeds, with their numbers.
+    Seed,
+    /// Runs. The seeds of a service only number its faults, so they mean nothing to its user.
+    Run,
+}
+
 /// Runs that failed in the same way, sorted by number of operations, shortest first.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Group {
@@ -151,16 +160,28 @@ impl Report {
     /// The failures, the undecided seeds and the unmet goals, each followed by an empty line. Text
     /// from nodes is escaped.
     pub fn details(&self) -> String {
-        let mut text = rows::describe(&rows::of(&self.results));
-        for (index, group) in self.groups.iter().filter(|it| !self.has_rows(it)).enumerate() {
-            text += &group.describe(&format!("failed with {}", group.failure.quoted()), index);
+        rows::describe(&rows::of(&self.results)) + &self.details_without_rows(Unit::Seed)
+    }
+
+    fn details_without_rows(&self, unit: Unit) -> String {
+        let mut text = String::new();
+        // A service's findings include the failures of its servers.
+        let is_listed = |group: &&Group| match unit {
+            Unit::Seed => !self.has_rows(group),
+            Unit::Run => !is_in_rows(self, group),
+        };
+        for (index, group) in self.groups.iter().filter(is_listed).enumerate() {
+            let outcome = format!("failed with {}", group.failure.quoted());
+            text += &group.describe(&outcome, index, unit);
             text.extend(self.advice(group));
         }
         let is_invalid = !self.groups.is_empty();
         let validity = self.tally().validity();
-        text += &self.undecided();
-        text.extend(self.remark("left out a part of the script", |run| run.omission.as_ref()));
-        text.extend(self.remark("may not repeat", |run| {
+        text += &self.undecided(unit);
+        text.extend(
+            self.remark(unit, "left out a part of the script", |run| run.omission.as_ref()),
+        );
+        text.extend(self.remark(unit, "may not repeat", |run| {
             // The sentence of an unknown seed already has its limitation.
             run.unrepeatable.as_ref().filter(|_| run.validity != Verdict::Unknown)
         }));
@@ -197,7 +218,7 @@ impl Report {
         if !is_invalid {
             text.extend(self.progress().into_iter().chain(commands));
             text.extend(restriction.map(|sentence| format!("{}\n", escape(sentence))));
-            text.extend(self.late_seeds());
+            text.extend(self.late_seeds(unit));
         }
         // The estimate knows only messages, and nothing about the orders of threads.
         if validity == Validity::Valid
@@ -212,11 +233,21 @@ impl Report {
     }
 
     /// A paragraph that counts the seeds with a kind of sentence, and quotes the first one.
-    fn remark(&self, claim: &str, sentence: fn(&SeedResult) -> Option<&String>) -> Option<String> {
+    fn remark(
+        &self,
+        unit: Unit,
+        claim: &str,
+        sentence: fn(&SeedResult) -> Option<&String>,
+    ) -> Option<String> {
         let mut all = self.results.iter().filter_map(|run| Some((run.seed, sentence(run)?)));
         let (seed, first) = all.next()?;
-        let seeds = count(1 + all.count() as u64, "seed");
-        Some(format!("{seeds} {claim}:\n  seed {seed}: {}\n\n", escape(first)))
+        let total = 1 + all.count() as u64;
+        Some(match unit {
+            Unit::Seed => {
+                format!("{} {claim}:\n  seed {seed}: {}\n\n", count(total, "seed"), escape(first))
+            }
+            Unit::Run => format!("{} {claim}:\n  {}\n\n", count(total, "run"), escape(first)),
+        })
     }
 
     /// Whether the rows of test cases describe all seeds of a group.
@@ -225,7 +256,7 @@ impl Report {
     }
 
     /// The groups of unknown seeds. They matter less than a failure, so they get no example then.
-    fn undecided(&self) -> String {
+    fn undecided(&self, unit: Unit) -> String {
         let detailed = if self.groups.is_empty() { MAX_DETAILED } else { 0 };
         let (mut text, mut others, mut hints) = (String::new(), Vec::new(), Vec::new());
         for (index, (doubt, group)) in
@@ -241,11 +272,11 @@ impl Report {
                 (Doubt::Inconclusive, 1) => "was inconclusive",
                 (Doubt::Inconclusive, _) => "were inconclusive",
             };
-            text += &group.describe(outcome, MAX_DETAILED - detailed);
+            text += &group.describe(outcome, MAX_DETAILED - detailed, unit);
             hints.extend(self.advice(&group).filter(|it| detailed > 0 && !hints.contains(it)));
         }
         if !others.is_empty() {
-            text += &Group::new(others).describe("had no verdict", MAX_DETAILED);
+            text += &Group::new(others).describe("had no verdict", MAX_DETAILED, unit);
         }
         text + &hints.concat()
     }
@@ -313,13 +344,17 @@ impl Report {
     }
 
     /// A line on the seeds that passed only with more time, if there are any.
-    fn late_seeds(&self) -> Option<String> {
+    fn late_seeds(&self, unit: Unit) -> Option<String> {
         let mut late = self.results.iter().filter(|run| run.recovered_slowly);
         let first = late.next()?.seed;
+        let total = 1 + late.count() as u64;
+        let subject = match unit {
+            Unit::Seed => format!("{}, such as seed {first}, the nodes", count(total, "seed")),
+            Unit::Run => format!("{}, the service", count(total, "run")),
+        };
         Some(format!(
-            "In {}, such as seed {first}, the nodes caught up only when given {} s or more. To \
-             make that a failure, set --recovery-time.\n",
-            count(1 + late.count() as u64, "seed"),
+            "In {subject} caught up only when given {} s or more. To make that a failure, set \
+             --recovery-time.\n",
             LONG_RECOVERY.as_secs()
         ))
     }
@@ -351,6 +386,11 @@ impl Report {
             seed = group.seeds[0]
         );
     }
+}
+
+/// The [details](Report::details) of a sweep, except for its rows.
+pub fn details_without_rows(report: &Report, unit: Unit) -> String {
+    report.details_without_rows(unit)
 }
 
 /// A sentence on how much of its plan a sweep has tried, if it has a plan.
@@ -421,15 +461,26 @@ impl Group {
     }
 
     /// The group as a paragraph of the report. `rank` counts the groups above it.
-    fn describe(&self, outcome: &str, rank: usize) -> String {
+    fn describe(&self, outcome: &str, rank: usize, unit: Unit) -> String {
         const MAX_SEEDS: usize = 5;
         let Self { seeds, sentence, variation, operations, .. } = self;
+        let is_brief =
+            rank >= MAX_DETAILED && (self.failure.symptom.is_none() || rank >= MAX_MESSAGES);
+        if unit == Unit::Run {
+            let runs = count(seeds.len() as u64, "run");
+            if is_brief {
+                return format!("{runs} {outcome}.\n\n");
+            }
+            let [sentence, fault] = [sentence, variation].map(|text| escape(text));
+            return format!("{runs} {outcome}:\n  result  {sentence}\n  fault   {fault}\n\n");
+        }
+
         let mut sorted = seeds.clone();
         sorted.sort_unstable();
         let noun = if seeds.len() == 1 { "seed" } else { "seeds" };
         let (number, sorted) = (count(seeds.len() as u64, "seed"), list(sorted, MAX_SEEDS));
         let mut text = format!("{number} {outcome} ({noun} {sorted})");
-        if rank >= MAX_DETAILED && (self.failure.symptom.is_none() || rank >= MAX_MESSAGES) {
+        if is_brief {
             return text + ".\n\n";
         }
         let operations = count(*operations, "operation");

@@ -8,12 +8,14 @@ mod text;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use glomers_check::FindingKind;
 use glomers_check::internal::CompactSort;
 use serde::{Deserialize, Serialize};
 
 use self::grouping::{Identity, Occurrence};
 pub(super) use self::text::describe;
 use super::SeedResult;
+use super::problems::Problem;
 use crate::plan::cases::{CaseResult, CaseVerdict, Cause, Effect, Reason, Template};
 use crate::plan::cluster_file::accepted::{Accepted, Tracing};
 
@@ -46,6 +48,9 @@ pub struct CaseRow {
     pub fault: String,
     /// What the control runs have shown.
     pub reason: String,
+    /// What to change, without the prefix `hint:`.
+    #[serde(default)]
+    pub hint: Option<String>,
     /// The seeds that had it. The first is the best example, and the others are in order.
     pub seeds: Vec<u64>,
     /// The entries that would accept it.
@@ -79,6 +84,7 @@ fn of_servers(results: &[SeedResult]) -> impl Iterator<Item = CaseRow> {
                 other_messages: Vec::new(),
                 fault: result.variation.clone(),
                 reason: String::new(),
+                hint: result.hint.clone().or_else(|| hint_for_server(problem)),
                 seeds: Vec::new(),
                 entries: vec![Accepted::of_server(message.clone())],
                 run: None,
@@ -87,6 +93,13 @@ fn of_servers(results: &[SeedResult]) -> impl Iterator<Item = CaseRow> {
         }
     }
     rows.into_values()
+}
+
+fn hint_for_server(problem: &Problem) -> Option<String> {
+    let has_exited = problem.kinds.iter().any(|kind| kind == FindingKind::NodeExited.name());
+    let hint = "handle the error instead of exiting. If a supervisor restarts this program, set \
+        `restart = true` for its host.";
+    has_exited.then(|| hint.to_owned())
 }
 
 impl CaseResult {
@@ -102,7 +115,8 @@ impl CaseRow {
         all.compact_sort_by_key(|it| (it.result.reason.verdict(), it.result.cause.is_none()));
         let Occurrence { seed, result, .. } = all[0];
         let verdict = result.reason.verdict();
-        let hint = seed.hint.iter().filter(|_| verdict == CaseVerdict::Wrong);
+        // A seed's own hint rules out the kind of fault that a wrong result needs.
+        let hint = seed.hint.as_deref().filter(|_| verdict == CaseVerdict::Wrong);
 
         let effects = Vec::from_iter(all.iter().filter_map(|it| it.result.effect()));
         let mut writes = distinct(effects.iter().flat_map(|effect| effect.wrong_writes()));
@@ -122,8 +136,8 @@ impl CaseRow {
             template: Some(all[0].template.clone()),
             other_messages: others.map(|it| it.result.text().to_owned()).collect(),
             fault: seed.variation.clone(),
-            reason: result.explanation()
-                + &String::from_iter(hint.map(|it| format!(" hint: {it}"))),
+            reason: result.explanation(),
+            hint: hint.or(result.hint()).map(str::to_owned),
             seeds: distinct([seed.seed].into_iter().chain(seeds)),
             entries: entries(&all),
             run: None,

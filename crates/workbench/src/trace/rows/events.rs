@@ -11,7 +11,7 @@ use glomers_world::{Connection, ConnectionEvent, Datagram, DatagramEvent, HostRo
 
 use super::payloads::{self, SHOWN_BYTES};
 use super::requests::Requests;
-use super::{Row, RowKind, RowSources, microseconds};
+use super::{Name, Row, RowKind, RowSources, microseconds};
 use crate::plan::cluster_file::TEST;
 use crate::plan::cluster_file::definition::CHECK;
 use crate::run::nemeses;
@@ -80,7 +80,8 @@ impl<'a> Events<'a> {
         sources: RowSources<'a>,
     ) -> Self {
         let reader = if sources.has_messages { Reader::default() } else { Reader::without_fates() };
-        let requests = (glomers_world::HAS_SUPERVISOR && sources.has_test).then(Requests::default);
+        let has_requests = glomers_world::HAS_SUPERVISOR && sources.has_test;
+        let requests = has_requests.then(|| Requests::new(sources.secrets.clone()));
         Self {
             records,
             reader,
@@ -161,6 +162,7 @@ impl<'a> Events<'a> {
         let text = payloads::describe(&data[..data.len().min(SHOWN_BYTES)], total);
         let mut row =
             Row { payload_bytes: Some(total), frames, ..between([src, dest], kind, text) };
+        row.name = payloads::status(&data).filter(|_| kind == RowKind::Reply).map(Name::Status);
         // No stream can be decoded after a gap.
         self.requests.take_if(|_| data.len() as u64 != total);
         if let Some(requests) = &mut self.requests {

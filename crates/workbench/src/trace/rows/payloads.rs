@@ -42,14 +42,38 @@ pub(super) fn describe(data: &[u8], bytes: u64) -> String {
     if is_encrypted(data) {
         return format!("{} of TLS", count(bytes, "byte"));
     }
-    let text = match http(data) {
-        Some((line, body)) => format!("{line} {}", printable(body)),
-        None => printable(data),
+    let text = match (http(data), data) {
+        (Some((line, body)), _) => format!("{line} {}", printable(body)),
+        // A simple query of PostgreSQL has its text after its length.
+        (None, [b'Q', 0, _, _, _, query @ ..]) => printable(query),
+        (None, [b'*', b'1'..=b'9', ..]) => printable(&without_redis_lengths(data)),
+        (None, _) => printable(data),
     };
     match text.trim_end() {
         "" => count(bytes, "byte"),
         text => escape(&shorten(text, SHOWN_CHARS)).into_owned(),
     }
+}
+
+/// The status of the reply of HTTP with which the data begins.
+pub(super) fn status(data: &[u8]) -> Option<u16> {
+    let mut headers = [EMPTY_HEADER; MAX_HEADERS];
+    let mut response = Response::new(&mut headers);
+    response.parse(data).ok()?;
+    response.code
+}
+
+/// Arrays of Redis without their lines `*2` and `$3`. The line after the latter is a value.
+fn without_redis_lengths(data: &[u8]) -> Vec<u8> {
+    let mut values = Vec::new();
+    let mut is_value = false;
+    for line in data.split_inclusive(|byte| *byte == b'\n') {
+        if is_value || !matches!(line, [b'*' | b'$', b'0'..=b'9', ..]) {
+            values.extend(line);
+        }
+        is_value = !is_value && matches!(line, [b'$', b'0'..=b'9', ..]);
+    }
+    values
 }
 
 /// The method and path, or the status, and the body.
@@ -86,9 +110,10 @@ mod tests {
             (&b"POST /a?b HTTP/1.1\r\nCookie: secret\r\n\r\n{}"[..], "POST /a?b {}"),
             (b"HTTP/1.0 404 Not Found\r\n\r\n", "404 Not Found"),
             (b"GET key\r\n", "GET key"),
-            (b"*2\r\n$3\r\nGET\r\n$2\r\n\xc3\xa9\r\n", "*2 $3 GET $2 é"),
-            (b"Q\0\0\0Fselect\n  1\0", "Q select 1"),
-            (b"Q\0\0\0\x0bCOMMIT\0", "Q COMMIT"),
+            (b"*2\r\n$3\r\nGET\r\n$2\r\n\xc3\xa9\r\n", "GET é"),
+            (b"*2\r\n$4\r\nECHO\r\n$2\r\n$5\r\n", "ECHO $5"),
+            (b"Q\0\0\0Fselect\n  1\0", "select 1"),
+            (b"Q\0\0\0\x0bCOMMIT\0", "COMMIT"),
             (b"\x1b[2J\xe2\x80\xaex", "[2J x"),
             (b"\x17\x03\x03\0\x02ab", "7 bytes of TLS"),
             (b"\xff\x91a\xfe", "4 bytes"),

@@ -1,11 +1,12 @@
-//! Adds to the row of a request what only earlier traffic shows: which statement or script it
-//! executes, and whether it retries a request that a fault has interrupted.
+//! Adds to the row of a request what only earlier traffic shows: its name, and whether it retries a
+//! request that a fault has interrupted.
 
 use glomers_node::Time;
-use glomers_world::internal::Payload;
+use glomers_world::internal::{Payload, Secrets};
 
-use super::{Mark, Row, RowKind};
-use crate::run::requests::{Retries, Tracker};
+use super::{Mark, Name, Row, RowKind};
+use crate::run::requests::transactions::Transactions;
+use crate::run::requests::{Retries, Tracker, name};
 use crate::trace::interruptions::{Interruption, Interruptions};
 use crate::trace::{Event, EventKind};
 
@@ -15,6 +16,7 @@ const MAX_INTERRUPTED: usize = 64;
 #[derive(Default)]
 pub(super) struct Requests {
     tracker: Tracker,
+    transactions: Transactions,
     interruptions: Interruptions,
     /// The journal may have a fault just after its effects, so these wait for the next write.
     unexplained: Vec<(Interruption, Retries)>,
@@ -23,6 +25,11 @@ pub(super) struct Requests {
 }
 
 impl Requests {
+    /// No name has one of the `secrets`.
+    pub(super) fn new(secrets: Secrets) -> Self {
+        Self { tracker: Tracker::of_capture(secrets), ..Self::default() }
+    }
+
     /// Reads the next event, which has this row.
     pub(super) fn observe(&mut self, event: &Event, row: Option<&Row>) {
         if row.is_some_and(|row| row.kind == RowKind::Fault) {
@@ -49,7 +56,13 @@ impl Requests {
         if self.interrupted.extract_if(.., |retries| retries.observe(&entry)).count() > 0 {
             row.mark = Some(Mark::Repeated);
         }
-        if entry.content.is_indirect && !entry.is_reply {
+        if entry.is_reply || entry.content.is_preparation || name::is_opaque(&entry.name) {
+            return;
+        }
+        let name = self.transactions.name(entry.connection, &entry.name, false);
+        row.name =
+            Some(if entry.is_decoded() { Name::Decoded(name) } else { Name::FirstWords(name) });
+        if entry.content.is_indirect {
             row.text = format!("[{}] {}", entry.name, row.text);
         }
     }

@@ -18,6 +18,7 @@ use super::completion::{LENIENT, Requests, failures};
 use super::released::{self, Circumstances};
 use crate::plan::cases::{CaseResult, CaseVerdict, Cause, Reason, Ruling};
 use crate::plan::cluster_file::definition::CHECK;
+use crate::plan::commit_name;
 use crate::similarity::pattern;
 use crate::text::{count, joined};
 use crate::workloads::clients::is_timeout;
@@ -67,8 +68,8 @@ pub(crate) struct Executions {
     fail_count: u64,
     /// The first failure of each kind that counts against the servers.
     violations: Vec<Failed>,
-    /// What control runs have shown about the first one.
-    proof: Option<String>,
+    /// What control runs have shown about the first one, and its hint.
+    remarks: Vec<Finding>,
     /// Why the failures of this run prove nothing.
     doubts: Vec<Finding>,
     allowed: Vec<Failed>,
@@ -119,13 +120,14 @@ impl Checker for Executions {
             .compact_sort_by_key(|failed| failed.kind == FindingKind::TestConnectionError);
         let (validity, findings) = if let Some(first) = self.violations.first() {
             let mut findings: Vec<_> = self.violations.iter().map(|it| it.finding("The")).collect();
-            findings.extend(self.proof.map(|it| Finding::remark(it, [])));
             if first.kind == FindingKind::TestConnectionError {
-                findings.push(hint(
+                self.remarks.push(hint(
                     "requests are expected to fail under faults. Retry them in the test, or set \
                      `allow-failure = true` in [test].",
                 ));
             }
+            // A remark belongs to the finding before it.
+            findings.splice(1..1, self.remarks);
             (Validity::Invalid, findings)
         } else if !self.doubts.is_empty() {
             (Validity::Unknown, self.doubts)
@@ -245,13 +247,17 @@ impl Executions {
             CaseVerdict::Wrong
                 if self.violations.iter().all(|earlier| earlier.kind != failed.kind) =>
             {
-                if self.violations.is_empty() && reason < Reason::AfterRecovery {
-                    self.proof = Some(evidence(result));
+                if self.violations.is_empty() {
+                    if reason < Reason::AfterRecovery {
+                        self.remarks.push(Finding::remark(evidence(result), []));
+                    }
+                    self.remarks.extend(result.hint().map(hint));
                 }
                 self.violations.push(failed);
             }
             CaseVerdict::Review if self.undecided.is_empty() => {
                 self.undecided = vec![failed.finding("The"), Finding::remark(evidence(result), [])];
+                self.undecided.extend(result.hint().map(hint));
             }
             CaseVerdict::Accepted | CaseVerdict::Interrupted
                 if self.allowed.len() < MAX_ALLOWED_FAILURES =>
@@ -328,8 +334,10 @@ pub fn checker_with_rulings(rulings: &[Ruling]) -> Box<dyn Checker> {
 /// What the judge has found out about a failure.
 fn evidence(result: &CaseResult) -> String {
     let Some(Cause::Effect(effect)) = &result.cause else { return result.explanation() };
-    let writes =
-        effect.writes.iter().map(|write| format!("{} {}", write.outcome.name(), write.name));
+    let writes = effect
+        .writes
+        .iter()
+        .map(|write| format!("{} {}", write.outcome.name(), commit_name::label(&write.name)));
     let details = effect.differences.iter().map(ToString::to_string).chain(writes);
     format!("{}: {}. {}", effect.headline(), joined(details, "; "), result.explanation())
 }

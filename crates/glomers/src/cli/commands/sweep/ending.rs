@@ -4,10 +4,14 @@
 use std::collections::BTreeSet;
 
 use glomers_check::Validity;
-use glomers_protocol::text::{escape, grouped, list};
+use glomers_protocol::text::{escape, grouped};
+use glomers_workbench::internal::Policy;
+use glomers_workbench::regressions::fails;
 
+use super::account::{Account, Short};
 use super::examples::MAX_STORED;
-use crate::cli::terminal::verdict::{self, Row, screen};
+use crate::cli::terminal::results::github::Annotation;
+use crate::cli::terminal::verdict::{self, Row, next, screen};
 use crate::execution::Report;
 use crate::report::findings::{self, Finding};
 use crate::store::related::{FailedSeed, Sweep};
@@ -19,8 +23,9 @@ use crate::text::wrap::{self, PAGE_COLUMNS};
 const LINES: usize = 23;
 /// A long list of findings leaves this many lines to the cause of the first.
 const MIN_CAUSE_LINES: usize = 7;
+/// The same for the account of a row, which has more facts.
+const MIN_ACCOUNT_LINES: usize = 13;
 const SENTENCE_LINES: usize = 3;
-const MAX_WRITES: usize = 4;
 
 /// The end of a sweep's report. Text from programs is escaped.
 pub(super) struct Ending<'a> {
@@ -42,20 +47,57 @@ impl<'a> Ending<'a> {
         let footer = self.coverage() + &self.next_steps(page, accept) + &self.sweep.verdict + "\n";
         let Some(first) = self.findings.first() else { return footer };
         let free = LINES.saturating_sub(height(&footer));
-        let (mut above, mut table) = (self.other_examples(), self.table(self.findings.len()));
-        // The table also has a heading and an empty line.
-        let fitting = free.saturating_sub(MIN_CAUSE_LINES + 2).max(2);
-        if self.findings.len() > fitting {
-            above += &std::mem::replace(&mut table, self.table(fitting - 1));
-        }
-        let cause = self.cause(first, free.saturating_sub(height(&table)));
-        [above, table, cause, footer].concat()
+
+        // The table also has a heading and an empty line. The only row needs none.
+        let least = if first.row.is_some() { MIN_ACCOUNT_LINES } else { MIN_CAUSE_LINES };
+        let fitting = free.saturating_sub(least + 2).max(2);
+        let (whole_table, table) = match self.findings.len() {
+            1 if first.row.is_some() => (String::new(), String::new()),
+            all if all > fitting => (self.table(all), self.table(fitting - 1)),
+            all => (String::new(), self.table(all)),
+        };
+
+        let lines = free.saturating_sub(height(&table));
+        let Short { text: cause, overflow } = match self.account(first) {
+            Some(account) => account.short(lines),
+            None => Short { text: self.cause(first, lines), ..Short::default() },
+        };
+        [overflow, self.accounts(1), self.other_examples(), whole_table, table, cause, footer]
+            .concat()
     }
 
-    /// All findings, for a CI server. The steps of a run are left out, since they quote payloads.
+    /// All findings, for a CI server.
     pub(super) fn for_sharing(&self) -> String {
         let replays = self.examples().filter_map(|finding| self.replay(finding));
-        self.table(self.findings.len()) + &self.coverage() + &String::from_iter(replays)
+        let table = self.table(self.findings.len());
+        table + &self.accounts(0) + &self.coverage() + &String::from_iter(replays)
+    }
+
+    /// The full account of each row, after skipping some findings.
+    pub(super) fn accounts(&self, skipped: usize) -> String {
+        let mut text = String::new();
+        for account in self.findings.iter().skip(skipped).filter_map(|it| self.account(it)) {
+            text += &account.full();
+            if let Some(run) = account.run.filter(|_| self.findings.len() > 1) {
+                text += &(verdict::rows(&[("details", command("why", run))]) + "\n");
+            }
+        }
+        text
+    }
+
+    /// An annotation for each line of the project that a finding names.
+    pub(super) fn annotations(&self) -> Vec<Annotation> {
+        let mut annotations = Vec::new();
+        for finding in &self.findings {
+            let Some(run) = self.run(finding) else { continue };
+            annotations.extend(Annotation::of_run(finding.validity, &finding.sentence, run));
+        }
+        annotations
+    }
+
+    fn account(&self, finding: &Finding<'a>) -> Option<Account<'_>> {
+        let (number, row) = finding.row?;
+        Some(Account { number, row, run: self.run(finding), columns: self.columns })
     }
 
     /// A table of the first findings.
@@ -63,7 +105,11 @@ impl<'a> Ending<'a> {
         if self.findings.is_empty() {
             return String::new();
         }
-        let key = if self.sweep.cases.rows.is_empty() { "seeds" } else { "row  name  " };
+        let key = match (self.sweep.cases.rows.is_empty(), self.sweep.is_of_service) {
+            (false, _) => "  #  name  ",
+            (true, false) => "seeds",
+            (true, true) => " runs",
+        };
         let mut lines = vec![format!("  {key}  result   finding")];
         lines.extend(self.findings.iter().take(shown).map(|finding| self.table_line(finding)));
         let rest = self.findings.len() - shown;
@@ -82,9 +128,9 @@ impl<'a> Ending<'a> {
         self.clipped(&start, title.as_ref().unwrap_or(&finding.sentence), 1).trim_end().to_owned()
     }
 
-    /// A paragraph of at most `lines` lines on the example of a finding.
+    /// A paragraph of at most `lines` lines on the example of a finding that is not a row.
     fn cause(&self, finding: &Finding<'_>, lines: usize) -> String {
-        let mut text = format!("What happened in seed {}:\n", finding.example);
+        let mut text = format!("What happened in {}:\n", self.example_name(finding));
         let free = |text: &str| lines.saturating_sub(height(text) + 1);
         for fact in self.facts(finding) {
             if height(&fact) <= free(&text) {
@@ -97,26 +143,26 @@ impl<'a> Ending<'a> {
         if text.lines().count() > 1 { text + "\n" } else { String::new() }
     }
 
+    fn example_name(&self, finding: &Finding<'_>) -> String {
+        match finding.row {
+            Some((number, _)) => format!("finding {number}"),
+            None if self.sweep.is_of_service => "one such run".to_owned(),
+            None => format!("seed {}", finding.example),
+        }
+    }
+
     /// What the table does not say about a finding, and the steps of its run do not show.
     fn facts(&self, finding: &Finding<'_>) -> Vec<String> {
         let mut facts = Vec::new();
-        if let Some(row) = finding.row_of_cases() {
-            facts.extend([("case", list(&row.cases, 1), 1), ("fault", row.fault.clone(), 2)]);
-            let writes = row.writes().into_iter().take(MAX_WRITES);
-            facts.extend(writes.map(|(outcome, name)| (outcome, name, 1)));
-            if finding.validity != Validity::Invalid || self.run(finding).is_none() {
-                facts.push(("why", row.reason.clone(), SENTENCE_LINES));
-            }
-        } else {
-            let seed = self.seed(finding);
-            let sentence = seed.map_or(&finding.sentence, |seed| &seed.sentence);
-            if !self.table_line(finding).ends_with(sentence) {
-                facts.push(("result", sentence.clone(), SENTENCE_LINES));
-            }
-            if self.run(finding).is_none() {
-                facts.extend(seed.map(|seed| ("options", seed.variation.clone(), 2)));
-            }
+        let seed = self.seed(finding);
+        let sentence = seed.map_or(&finding.sentence, |seed| &seed.sentence);
+        if !self.table_line(finding).ends_with(sentence) {
+            facts.push(("result", sentence.clone(), SENTENCE_LINES));
         }
+        if self.run(finding).is_none() {
+            facts.extend(seed.map(|seed| ("options", seed.variation.clone(), 2)));
+        }
+
         facts.retain(|(_, text, _)| !text.is_empty());
         let width = facts.iter().map(|(label, ..)| label.len()).max().unwrap_or(0);
         let facts = facts.into_iter();
@@ -125,10 +171,11 @@ impl<'a> Ending<'a> {
             .collect()
     }
 
-    /// Without a finding, the whole coverage is already on the screen.
+    /// Without a finding, the whole coverage is already on the screen. The last line has that of a
+    /// service.
     fn coverage(&self) -> String {
         let sentence = self.sweep.tried.clone().or_else(|| self.sweep.effects.describe_total());
-        let sentence = sentence.filter(|_| !self.findings.is_empty());
+        let sentence = sentence.filter(|_| !self.findings.is_empty() && !self.sweep.is_of_service);
         sentence.map(|it| self.clipped("", &it, 1) + "\n").unwrap_or_default()
     }
 
@@ -136,9 +183,13 @@ impl<'a> Ending<'a> {
         let mut rows: Vec<Row> = page.into_iter().map(|path| ("report", path)).collect();
         let first = self.findings.first();
         if let Some(run) = first.and_then(|first| self.run(first)) {
-            let command = |name| shell::own(&format!("{name} {}", shell::path(&run.directory)));
-            rows.push(("details", command("why")));
-            rows.extend(run.conclusion.failure.as_ref().map(|_| ("smaller", command("shrink"))));
+            rows.push(("details", command("why", run)));
+            if next::can_shrink(run) {
+                rows.push(("smaller", command("shrink", run)));
+            }
+            if run.conclusion.facts.policy == Policy::Test && fails(&run.conclusion) {
+                rows.push(("keep", command("keep", run)));
+            }
         }
         if self.findings.iter().any(|it| it.row.is_some() && it.validity == Validity::Unknown) {
             rows.extend(accept.map(|advice| ("if harmless", advice.to_owned())));
@@ -149,7 +200,8 @@ impl<'a> Ending<'a> {
 
     /// The steps of the other failed tests, or how to get the runs that are not stored.
     fn other_examples(&self) -> String {
-        let describe = |finding| match self.run(finding) {
+        let describe = |finding: &Finding<'_>| match self.run(finding) {
+            Some(_) if finding.row.is_some() => None,
             Some(run) if run.directory.join(files::WITHOUT_FAULTS).exists() => {
                 Some(self.cause(finding, LINES))
             }
@@ -167,9 +219,10 @@ impl<'a> Ending<'a> {
 
     /// A paragraph with the command that stores a finding's example, if that is still needed.
     fn replay(&self, finding: &Finding<'_>) -> Option<String> {
-        let FailedSeed { seed, command, .. } = self.seed(finding)?;
+        let FailedSeed { command, .. } = self.seed(finding)?;
+        let name = self.example_name(finding);
         (self.run(finding).is_none() && !command.is_empty())
-            .then(|| format!("To replay and store seed {seed}:\n  {}\n\n", escape(command)))
+            .then(|| format!("To replay and store {name}:\n  {}\n\n", escape(command)))
     }
 
     fn seed(&self, finding: &Finding<'_>) -> Option<&FailedSeed> {
@@ -188,6 +241,11 @@ impl<'a> Ending<'a> {
         let text = wrap::clip(&escape(text), label, &indent, lines);
         wrap::hang(&text, label, &indent, self.columns) + "\n"
     }
+}
+
+/// A command of Glomers with a stored run as its argument.
+fn command(name: &str, run: &Report) -> String {
+    shell::own(&format!("{name} {}", shell::path(&run.directory)))
 }
 
 fn height(text: &str) -> usize {
@@ -217,6 +275,7 @@ mod tests {
             json!({
                 "name": "kdzrwb", "fate": if seed == 0 { "wrong" } else { "review" },
                 "cases": ["pay"], "message": text, "fault": "lost reply", "reason": text,
+                "hint": text,
                 "seeds": [seed], "entries": [],
             })
         };
@@ -236,22 +295,33 @@ mod tests {
     #[test]
     fn each_finding_has_one_line_and_failures_come_first() {
         insta::assert_snapshot!(ending(&sweep(3, 2, "got 7")), @r"
+        Finding 2 (kdzrwb) needs review:
+          case     pay
+          message  got 7
+          fault    lost reply
+          why      got 7
+
+        hint: got 7
+
         To replay and store seed 2:
           glomers sweep --seed 2
 
-          row  name    result   finding
-            1  kdzrwb  wrong    got 7
+            #  name    result   finding
+            1  kdzrwb  bug      got 7
                        invalid  got 7
             2  kdzrwb  review   got 7
 
-        What happened in seed 0:
-          case   pay
-          fault  lost reply
-          why    got 7
+        Finding 1 (kdzrwb) is a bug:
+          case     pay
+          message  got 7
+          fault    lost reply
+          why      got 7
+
+        hint: got 7
 
         Tried 3 of 9 planned faults.
 
-        To replay and store seed 0:
+        To replay and store finding 1:
           glomers sweep --seed 0
 
           report       sweep.html
@@ -266,10 +336,12 @@ mod tests {
         for word in ["word ", "日本", "line\n"] {
             for (seeds, rows) in [(1, 0), (1, 1), (6, 0), (6, 6), (30, 0), (30, 20)] {
                 let text = ending(&sweep(seeds, rows, &word.repeat(100)));
-                let screen = &text[text.rfind("result   finding").expect(&text)..];
+                let start = text.rfind("result   finding").or(text.rfind("Finding 1"));
+                let screen = &text[start.expect(&text)..];
                 assert!(wrap::height(screen) <= LINES, "{text}");
-                assert!(screen.contains("What happened in seed 0"), "{text}");
-                assert!(rows == 0 || text.contains(&format!("{rows}  kdzrwb")), "{text}");
+                let heading = if rows == 0 { "What happened in seed 0" } else { "Finding 1 " };
+                assert!(screen.contains(heading), "{text}");
+                assert!(rows == 0 || text.contains(&format!("Finding {rows} ")), "{text}");
             }
         }
     }

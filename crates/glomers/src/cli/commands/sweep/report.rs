@@ -38,8 +38,14 @@ impl SweepArguments {
         let notes = acceptance.apply_to(&mut results);
         let report = results.report().with_skipped(skipped);
         let reused = report.results().len() - done as usize;
-        let mut summary =
-            Summary::of_sweep(&plan.workload, &seeds, &report, campaign.roster(), reused);
+        let mut summary = Summary::of_sweep(
+            &plan.workload,
+            &seeds,
+            &report,
+            campaign.roster(),
+            reused,
+            self.verbose,
+        );
         if test.is_nondeterministic {
             summary.details.insert_str(0, NONDETERMINISTIC);
         }
@@ -50,13 +56,18 @@ impl SweepArguments {
         summary.add_seeds(&report, grids, Some(&settings.argv));
         summary.print_details(self.format)?;
         let store = |example: Example| example.store(settings, acceptance);
-        if self.out.is_none() {
-            store_error.map_or(Ok(()), Err)?;
-            examples
-                .finish(&settings.store, |runs| summary.store_runs(runs, store, self.format))?;
-        } else {
-            summary.link_stored_runs(&examples);
-            summary.store_runs(examples.into_stored(), store, self.format)?;
+        let stored = match (&self.out, store_error) {
+            (None, Some(error)) => Err(error),
+            (None, None) => examples
+                .finish(&settings.store, |runs| summary.store_runs(runs, store, self.format)),
+            (Some(_), _) => {
+                summary.link_stored_runs(&examples);
+                summary.store_runs(examples.into_stored(), store, self.format)
+            }
+        };
+        if let Err(error) = stored {
+            summary.print_rows(self.format)?;
+            return Err(error);
         }
         match &plan.cluster {
             Some(_) if self.shard.is_some() => summary.withhold_rows(&settings.store),
@@ -87,8 +98,15 @@ impl SweepArguments {
         if !self.is_endless() {
             let skipped = shard.count_in(std::slice::from_ref(&self.seeds));
             let report = Results::default().report().with_skipped(skipped);
-            Summary::of_sweep(&plan.workload, &self.seeds, &report, Roster::default(), 0)
-                .publish(self.format)?;
+            Summary::of_sweep(
+                &plan.workload,
+                &self.seeds,
+                &report,
+                Roster::default(),
+                0,
+                self.verbose,
+            )
+            .publish(self.format)?;
         }
         Err(ExecuteError::Canceled.into())
     }

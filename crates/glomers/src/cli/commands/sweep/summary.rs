@@ -6,9 +6,11 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use glomers_check::{Validity, Value};
+use glomers_protocol::text::{count, escape, list};
+use glomers_workbench::diagnosis::trail::Step;
 use glomers_workbench::internal::{
-    CaseRow, CaseTable, CaseTally, Doubt, Effects, Grid, PlanCoverage, Roster, describe_tried,
-    doubts, is_in_rows, unjudged, with_partial_results,
+    CaseRow, CaseTable, CaseTally, Doubt, Effects, Grid, PlanCoverage, Roster, Unit,
+    describe_tried, details_without_rows, doubts, is_in_rows, unjudged, with_partial_results,
 };
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::exhaustive::Orders;
@@ -17,6 +19,7 @@ use glomers_workbench::search::sweep::{self, Report, Verdict};
 use super::ending::Ending;
 use super::examples::{Example, Examples};
 use super::suspects::Suspects;
+use super::totals;
 use crate::cli::args::store::DEFAULT_STORE;
 use crate::cli::error::CliError;
 use crate::cli::terminal::bar::Bar;
@@ -26,7 +29,7 @@ use crate::cli::terminal::verdict::Format;
 use crate::execution;
 use crate::platform::signals;
 use crate::report::junit::{self, Case};
-use crate::report::relations;
+use crate::report::{findings, relations};
 use crate::store::related::{FailedSeed, Group, Sweep};
 use crate::store::rows::LatestRows;
 use crate::store::summary::State;
@@ -34,6 +37,10 @@ use crate::text::shell;
 
 /// How many seeds of a group the page lists.
 const MAX_SEEDS: usize = 200;
+/// The same for the terminal.
+const MAX_LISTED_SEEDS: usize = 8;
+/// How many steps of a run the page lists.
+const MAX_STEPS: usize = 10;
 
 /// What a search found.
 pub(crate) struct Summary<'a> {
@@ -65,6 +72,9 @@ pub(crate) struct Summary<'a> {
     accept: Option<String>,
     /// The runs that it has stored.
     stored: Vec<execution::Report>,
+    /// Whether it counts faults and findings, and whether it also prints seeds and strategies.
+    is_of_service: bool,
+    is_verbose: bool,
     /// The store, if it gets the page even without a failed run.
     pub(crate) store: Option<PathBuf>,
 }
@@ -86,6 +96,7 @@ impl<'a> Summary<'a> {
         report: &Report,
         roster: Roster,
         reused: usize,
+        is_verbose: bool,
     ) -> Self {
         let counts = [
             ("count", report.results().len()),
@@ -123,7 +134,9 @@ impl<'a> Summary<'a> {
             .into_iter()
             .filter(|(_, messages)| !messages.is_empty())
             .map(|(key, messages)| (key, Value::Vector(messages.into_iter().map(group).collect())));
-        let mut details = report.details();
+        let is_of_service = planned.as_ref().is_some_and(|coverage| !coverage.has_episodes());
+        let unit = if is_of_service && !is_verbose { Unit::Run } else { Unit::Seed };
+        let mut details = details_without_rows(report, unit);
         if reused > 0 {
             let all = report.results().len();
             details += &format!(
@@ -135,9 +148,11 @@ impl<'a> Summary<'a> {
             details.push('\n');
         }
         let cases = CaseTable::new(&roster, &with_partial_results(report));
-        Self {
+        // These totals say how much a sweep without a bug has shown.
+        let has_totals = unit == Unit::Seed || report.verdict() != Verdict::Invalid;
+        let mut summary = Self {
             workload,
-            notes: cases.describe_totals().unwrap_or_default(),
+            notes: cases.describe_totals().filter(|_| has_totals).unwrap_or_default(),
             coverage: describe_tried(report),
             not_judged: planned.iter().flat_map(PlanCoverage::not_judged).collect(),
             ignored: planned.iter().flat_map(PlanCoverage::ignored).collect(),
@@ -154,8 +169,33 @@ impl<'a> Summary<'a> {
             doubts: doubts.collect(),
             effects: Effects::new(roster, report.results()),
             grids: Vec::new(),
+            is_of_service,
+            is_verbose,
             store: None,
+        };
+
+        if let Some(verdict) = totals::verdict(report, &findings::of(&summary.outcome())) {
+            if is_verbose {
+                summary.notes += &summary.describe_seeds(report);
+            }
+            summary.verdict = verdict;
         }
+        summary
+    }
+
+    /// A paragraph with the seeds of each row, and the results of all seeds.
+    fn describe_seeds(&self, report: &Report) -> String {
+        let mut text = String::new();
+        for (number, row) in (1..).zip(&self.cases.rows) {
+            text += &format!("Seeds of finding {number}: {}\n", list(&row.seeds, MAX_LISTED_SEEDS));
+        }
+        let (tally, done) = (report.tally(), report.results().len() as u64);
+        text + &format!("{}: {tally}\n\n", count(done.saturating_add(tally.skipped), "seed"))
+    }
+
+    /// Whether its report has seeds and strategies.
+    fn has_seeds(&self) -> bool {
+        !self.is_of_service || self.is_verbose
     }
 
     pub(super) fn of_orders(plan: &'a CheckedPlan, orders: &Orders) -> Self {
@@ -182,6 +222,8 @@ impl<'a> Summary<'a> {
             accept: None,
             stored: Vec::new(),
             grids: Vec::new(),
+            is_of_service: false,
+            is_verbose: false,
             store: None,
         }
     }
@@ -255,11 +297,9 @@ impl<'a> Summary<'a> {
             }
             let row = link_rows(&mut self.cases.rows, seed, &report.directory);
             if row.is_some() || self.cases.rows.is_empty() {
-                let kind = row.map_or(kind, |number| format!("row {number}"));
-                lines.insert(
-                    (row, seed),
-                    describe_stored(&format!("seed {seed} ({kind})"), &report),
-                );
+                let kind = row.map_or(kind, |number| format!("finding {number}"));
+                let name = if self.has_seeds() { format!("seed {seed}") } else { "a run".into() };
+                lines.insert((row, seed), describe_stored(&format!("{name} ({kind})"), &report));
             }
             self.stored.push(report);
         }
@@ -273,7 +313,7 @@ impl<'a> Summary<'a> {
             text += &describe_stored(&format!("seed {seed}"), &report);
             self.stored.push(report);
         }
-        if !text.is_empty() {
+        if !text.is_empty() && (self.has_seeds() || self.validity == Validity::Valid) {
             format.print_prose(&(text + "\n"))?;
         }
         Ok(())
@@ -293,24 +333,25 @@ impl<'a> Summary<'a> {
         Ok(())
     }
 
-    /// Prints the details. In a terminal, the text after a label wraps within its own column.
+    /// Prints the details.
     pub(crate) fn print_details(&self, format: Format) -> Result<(), CliError> {
-        let wrapped = |line: &str| {
-            let (_, text) = line.strip_prefix("  ")?.split_once("  ")?;
-            let indent = " ".repeat(line.len() - text.trim_start().len());
-            let options = textwrap::Options::new(format.columns()?).subsequent_indent(&indent);
-            (!self.cases.rows.is_empty()).then(|| textwrap::fill(line, options))
-        };
-        let lines = self
-            .details
-            .lines()
-            .map(|line| wrapped(line).unwrap_or_else(|| line.to_owned()) + "\n");
-        Ok(format.print_prose(&format!(
-            "{}{}{}",
-            String::from_iter(lines),
-            self.effects,
-            self.notes
-        ))?)
+        Ok(format.print_prose(&(self.details.clone() + &self.strategies() + &self.notes))?)
+    }
+
+    /// Prints each row in full, for a sweep that can't reach its last screen.
+    pub(super) fn print_rows(&self, format: Format) -> Result<(), CliError> {
+        let outcome = self.outcome();
+        Ok(format
+            .print_prose(&Ending::new(&outcome, &self.stored, format.columns()).accounts(0))?)
+    }
+
+    /// The table of strategies. Without seeds, only those that a sweep without a bug has omitted.
+    fn strategies(&self) -> String {
+        if self.has_seeds() {
+            return self.effects.to_string();
+        }
+        let unused = self.effects.describe_unused().filter(|_| self.validity != Validity::Invalid);
+        unused.map(|sentence| format!("{}\n\n", escape(&sentence))).unwrap_or_default()
     }
 
     /// Saves the rows of these seeds for `glomers accept`.
@@ -329,7 +370,7 @@ impl<'a> Summary<'a> {
         if let Err(error) = LatestRows::forget(store) {
             output::note(&format!("warning: can't remove an earlier sweep's rows: {error}"));
         }
-        self.accept = Some("merge the shards, and then accept the row".to_owned());
+        self.accept = Some("merge the shards, and then accept the finding".to_owned());
     }
 
     /// JUnit XML with the whole search as one test, and one more for each case that met a fault.
@@ -359,10 +400,12 @@ impl<'a> Summary<'a> {
 
     /// The headline of a case's first row, and the case's counts with all its rows.
     fn describe_case(&self, tally: &CaseTally) -> (String, String) {
-        let mut rows = self.cases.rows.iter().filter(|row| row.cases.contains(&tally.name));
-        let details = rows.clone().map(|row| format!("\nRow {}:\n{}", row.name, row.details()));
+        let mut rows = (1..).zip(&self.cases.rows).filter(|it| it.1.cases.contains(&tally.name));
+        let details = rows
+            .clone()
+            .map(|(number, row)| format!("\n{}\n{}", row.heading(number), row.details()));
         let output = tally.counts() + &String::from_iter(details);
-        (rows.next().map(CaseRow::headline).unwrap_or_default(), output)
+        (rows.next().map(|(_, row)| row.headline()).unwrap_or_default(), output)
     }
 
     /// What the page and the last screen show.
@@ -381,6 +424,8 @@ impl<'a> Summary<'a> {
             grids: self.grids.clone(),
             effects: self.effects.clone(),
             cases: self.cases.clone(),
+            is_of_service: self.is_of_service,
+            steps: self.stored.iter().filter_map(key_steps).collect(),
         }
     }
 
@@ -412,8 +457,10 @@ impl<'a> Summary<'a> {
         let outcome = self.outcome();
         let ending = Ending::new(&outcome, &self.stored, format.columns());
         let details =
-            format!("{}{}{}{}", ending.for_sharing(), self.details, self.effects, self.notes);
+            [ending.for_sharing(), self.details.clone(), self.strategies(), self.notes.clone()]
+                .concat();
         let text = format!("{details}{}\n", self.verdict);
+        github::annotate(&ending.annotations());
         github::publish_search(&name, self.validity, &self.verdict, &details);
         format.print_prose(&ending.for_terminal(page, self.accept.as_deref()))?;
         if format == Format::Junit {
@@ -464,6 +511,12 @@ impl GroupSummary {
         self.directory = Some(directory.clone());
         self.value.insert("directory", Value::string(directory.to_string_lossy()));
     }
+}
+
+/// The name of a stored run, and the steps that the sweep's page lists for it.
+fn key_steps(run: &execution::Report) -> Option<(String, Vec<Step>)> {
+    let steps = run.conclusion.trail.as_ref()?.key_steps(MAX_STEPS);
+    Some((relations::name(&run.directory)?, steps.into_iter().cloned().collect()))
 }
 
 fn describe_stored(name: &str, run: &execution::Report) -> String {

@@ -3,6 +3,7 @@
 //! Node output may look like a runner command or like Markdown, so every text is escaped for its
 //! destination.
 
+use std::collections::BTreeSet;
 use std::env;
 use std::fmt::Write as _;
 use std::fs::OpenOptions;
@@ -11,9 +12,11 @@ use std::path::Path;
 
 use glomers_check::Validity;
 use glomers_protocol::text;
+use glomers_workbench::internal::{SourceLine, is_central, source_lines};
 
 use super::RunResult;
 use crate::cli::terminal::{output, workflow};
+use crate::execution::Report;
 use crate::store::summary::State;
 
 /// How much of an explanation the summary quotes, in characters. GitHub refuses summaries above a
@@ -23,6 +26,49 @@ const EXPLANATION_CHARS: usize = 20_000;
 const MAX_EXPLAINED: usize = 10;
 /// GitHub shows ten annotations of a step.
 const MAX_ANNOTATIONS: usize = 10;
+const TITLE_CHARS: usize = 200;
+
+/// A message at a line of the project.
+#[derive(Debug, Clone)]
+pub(crate) struct Annotation {
+    validity: Validity,
+    title: String,
+    line: SourceLine,
+    step: String,
+}
+
+impl Annotation {
+    /// One for each line of the project at which a central step of a run has happened.
+    pub(crate) fn of_run(validity: Validity, title: &str, run: &Report) -> Vec<Self> {
+        let steps = run.conclusion.trail.iter().flat_map(|trail| trail.key_steps(MAX_ANNOTATIONS));
+        let mut annotations = Vec::new();
+        for step in steps.filter(|step| is_central(step)) {
+            for line in source_lines(step) {
+                let (title, step) = (title.to_owned(), step.text.clone());
+                annotations.push(Self { validity, title, line: line.clone(), step });
+            }
+        }
+        annotations
+    }
+
+    fn command(&self) -> String {
+        let title = text::excerpt(self.title.as_bytes(), TITLE_CHARS);
+        let position = (self.line.file.as_str(), self.line.line);
+        workflow::command_at(level(self.validity), position, &title, &text::escape(&self.step))
+    }
+}
+
+/// Publishes the first annotation of each line. One more is left for the verdict.
+pub(crate) fn annotate(annotations: &[Annotation]) {
+    if !workflow::is_here() {
+        return;
+    }
+    let mut lines = BTreeSet::new();
+    let first = annotations.iter().filter(|it| lines.insert((&it.line.file, it.line.line)));
+    for annotation in first.take(MAX_ANNOTATIONS - 1) {
+        output::command(&annotation.command());
+    }
+}
 
 /// Publishes the results if this program runs under GitHub Actions.
 pub(super) fn publish(suite: &str, runs: &[RunResult]) {
@@ -33,6 +79,7 @@ pub(super) fn publish(suite: &str, runs: &[RunResult]) {
         // The runner reads both streams; stdout may hold a document.
         output::command(&annotation(run));
     }
+    annotate(&Vec::from_iter(runs.iter().flat_map(|run| run.annotations.clone())));
     add_to_summary(&summary(suite, runs));
 }
 
@@ -142,6 +189,7 @@ mod tests {
             real_time: Duration::ZERO,
             explanation: sentence.to_owned(),
             again: "glomers test --seed 7".to_owned(),
+            annotations: Vec::new(),
         }
     }
 

@@ -2,7 +2,8 @@
 
 use anstyle::Style;
 use glomers_protocol::text;
-use glomers_workbench::diagnosis::trail::Trail;
+use glomers_workbench::diagnosis::trail::{Step, Trail};
+use glomers_workbench::internal::{SourceLine, source_lines};
 use glomers_workbench::verdict::Warning;
 
 use crate::execution::Report;
@@ -10,6 +11,8 @@ use crate::report::why::{self, Call};
 use crate::text::wrap;
 
 const BOLD: Style = Style::new().bold();
+/// The width of the time before a step.
+const TIME_COLUMNS: usize = 16;
 
 /// The verdict's sentence after `head`, then the findings, the trail, the operations involved, the
 /// warnings and the hint.
@@ -83,15 +86,45 @@ pub(crate) fn trail(trail: &Trail, columns: Option<usize>) -> String {
     if !trail.steps.is_empty() {
         let heading = text::escape_lines(&format!("What happened to {}:", trail.subject));
         steps = format!("{BOLD}{}{BOLD:#}\n", wrap::hang(&heading, "", "  ", columns));
-        steps.extend(trail.steps.iter().map(|step| timed(step.time.as_ns(), &step.text, columns)));
+        let mut quoted = Vec::new();
+        for step in &trail.steps {
+            steps += &timed(step.time.as_ns(), &step.text, columns);
+            for (depth, line) in source_rows(step, &mut quoted) {
+                let indent = " ".repeat(TIME_COLUMNS + depth);
+                steps += &paragraph(&text::escape(&line), &indent, &indent, columns);
+            }
+        }
     }
     if trail.left_out > 0 {
-        steps += &format!("{:16}… and {}\n", "", text::count(trail.left_out, "more step"));
+        steps +=
+            &format!("{:TIME_COLUMNS$}… and {}\n", "", text::count(trail.left_out, "more step"));
     }
     sections([
         conclusions.map(|conclusion| paragraph(&conclusion, "", "", columns)).collect(),
         steps,
     ])
+}
+
+/// The lines of the project at which a step happened, each with its indent. Those that an earlier
+/// step has `quoted` are omitted. Their text is not escaped.
+pub(super) fn source_rows<'a>(
+    step: &'a Step,
+    quoted: &mut Vec<&'a [SourceLine]>,
+) -> Vec<(usize, String)> {
+    let lines = source_lines(step);
+    let Some((own, callers)) = lines.split_first().filter(|_| !quoted.contains(&lines)) else {
+        return Vec::new();
+    };
+    // Many requests pass through one wrapper, and only its callers tell them apart.
+    let is_wrapper = quoted.iter().any(|earlier| earlier.first() == Some(own));
+    quoted.push(lines);
+
+    let mut rows = Vec::new();
+    if !is_wrapper {
+        rows.extend([(2, own.to_string()), (4, own.text.clone())]);
+    }
+    rows.extend(callers.iter().map(|caller| (2, format!("called by {caller}"))));
+    rows
 }
 
 /// An event, with its time in a column of its own.

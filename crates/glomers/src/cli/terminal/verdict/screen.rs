@@ -10,6 +10,7 @@ use glomers_workbench::diagnosis::trail::{Step, Trail};
 use glomers_workbench::internal::Policy;
 
 use super::full::{self, sections};
+use super::steps::{self, Line, omitted};
 use crate::execution::Report;
 use crate::text::wrap::{self, PAGE_COLUMNS};
 
@@ -98,10 +99,18 @@ pub(super) fn explanation(
 
 /// The cause of a run's failure, its key steps and its hint, in at most `rows` rows.
 pub(crate) fn story(report: &Report, rows: usize, columns: Option<usize>) -> String {
-    let trail = report.conclusion.trail.as_ref();
     let mut screen = Screen { rows, columns };
-    let cause = screen.keeping(essential_count(trail).min(rows / 2), |it| it.cause(trail));
-    cause + &screen.steps(report) + &screen.whole(full::hint(report), "hint: ", HINT_ROWS)
+    screen.events(report) + &screen.whole(full::hint(report), "hint: ", HINT_ROWS)
+}
+
+/// The [`story`] without its hint.
+pub(crate) fn events(report: &Report, rows: usize, columns: Option<usize>) -> String {
+    Screen { rows, columns }.events(report)
+}
+
+/// The rows that [`events`] needs for the central steps of a run and their source code.
+pub(crate) fn central_height(report: &Report) -> usize {
+    report.conclusion.trail.as_ref().map_or(0, steps::central_height)
 }
 
 /// Whether the run executed a test program. Its steps are all that explains its failure.
@@ -125,18 +134,6 @@ fn timeouts(report: &Report) -> Option<String> {
 
 fn essential_count(trail: Option<&Trail>) -> usize {
     trail.map_or(0, |trail| trail.steps.iter().filter(|step| step.is_essential()).count())
-}
-
-/// The row that counts the operations of the proof and the faults that are not shown.
-fn omitted(trail: &Trail, shown: &[&Step]) -> Option<String> {
-    let count = |is_counted: fn(&Step) -> bool, noun| {
-        let all = trail.steps.iter().filter(|step| is_counted(step)).count();
-        let rest = all - shown.iter().filter(|step| is_counted(step)).count();
-        (rest > 0).then(|| text::count(rest as u64, noun))
-    };
-    let parts = [count(Step::is_witness, "more operation"), count(Step::is_fault, "more fault")];
-    let parts: Vec<String> = parts.into_iter().flatten().collect();
-    (!parts.is_empty()).then(|| format!("… and {} in the details", parts.join(" and ")))
 }
 
 /// A sentence of secondary importance, and its label.
@@ -224,6 +221,13 @@ impl Screen {
         wrap::hang(&words, first, next, self.columns) + "\n"
     }
 
+    /// The cause, and then the steps.
+    fn events(&mut self, report: &Report) -> String {
+        let trail = report.conclusion.trail.as_ref();
+        let kept = essential_count(trail).min(self.rows / 2);
+        self.keeping(kept, |screen| screen.cause(trail)) + &self.steps(report)
+    }
+
     /// The cause, or else the facts that were established; then the nodes' published states.
     fn cause(&mut self, trail: Option<&Trail>) -> String {
         let Some(trail) = trail else { return String::new() };
@@ -254,51 +258,45 @@ impl Screen {
     /// As many of the trail's key steps as fit, or else the operations of the headline.
     fn steps(&mut self, report: &Report) -> String {
         let trail = report.conclusion.trail.as_ref().filter(|trail| !trail.steps.is_empty());
-        let lines = |limit: usize| match trail {
-            Some(trail) => {
-                let steps = trail.key_steps(limit);
-                let rest = omitted(trail, &steps).map(|rest| (" ".repeat(time(0).len()), rest));
-                step_lines(&steps).into_iter().chain(rest).collect::<Vec<_>>()
-            }
-            None => {
-                let calls = report.excerpt.iter().take(limit);
-                calls.map(|call| (time(call.time_ns()), call.to_string())).collect()
-            }
-        };
+        let essential = essential_count(trail);
+        let max_steps = if has_test(report) { MAX_STEPS_OF_TEST } else { MAX_STEPS };
+        let limits = (1..=max_steps.max(essential + 3)).rev();
+
         // Several operations without a message between nodes are evidence, not a story.
         let is_operation = |step: &&Step| step.hosts.iter().any(NodeId::is_client);
         let are_operations =
             trail.is_none_or(|trail| trail.key_steps(MAX_STEPS).iter().all(is_operation));
-        let essential = essential_count(trail);
-        let max_steps = if has_test(report) { MAX_STEPS_OF_TEST } else { MAX_STEPS };
-        for limit in (1..=max_steps.max(essential + 3)).rev() {
-            let lines = lines(limit);
+
+        for limit in limits {
             // Steps are shortened to make room for those of a cause, but not for mere context.
             let has_context = limit > essential.max(1)
                 && !has_test(report)
                 && trail.is_some_and(|it| it.cause().is_none());
-            for rows in (if has_context { STEP_ROWS } else { 1 }..=STEP_ROWS).rev() {
-                let needed = lines.iter().map(|(label, words)| {
-                    height(&text::escape(words), label, &indent(label)).min(rows)
-                });
-                let needed = needed.sum::<usize>();
-                if needed <= self.rows {
-                    let has_heading = are_operations && lines.len() > 1 && needed < self.rows;
-                    self.rows -= usize::from(has_heading);
-                    let heading = if has_heading { "The operations that show it:\n" } else { "" };
-                    return heading.to_owned() + &self.step_rows(&lines);
-                }
+            let rows_per_step = if has_context { STEP_ROWS } else { 1 };
+            let versions = match trail {
+                Some(trail) => steps::versions(trail, limit),
+                None => vec![steps::of_calls(&report.excerpt, limit)],
+            };
+            for lines in versions {
+                let needed = |rows| lines.iter().map(|line| line.height().min(rows)).sum::<usize>();
+                let mut sizes = (rows_per_step..=STEP_ROWS).rev().map(needed);
+                let Some(needed) = sizes.find(|needed| *needed <= self.rows) else { continue };
+
+                let has_heading = are_operations && lines.len() > 1 && needed < self.rows;
+                self.rows -= usize::from(has_heading);
+                let heading = if has_heading { "The operations that show it:\n" } else { "" };
+                return heading.to_owned() + &self.step_rows(&lines);
             }
         }
         String::new()
     }
 
     /// Every step gets one row, and the first long ones get the rows that remain.
-    fn step_rows(&mut self, lines: &[(String, String)]) -> String {
+    fn step_rows(&mut self, lines: &[Line]) -> String {
         let mut text = String::new();
-        for (index, (label, words)) in lines.iter().enumerate() {
+        for (index, line) in lines.iter().enumerate() {
             let rows = self.rows.saturating_sub(lines.len() - index - 1).min(STEP_ROWS);
-            text += &self.clipped(&text::escape(words), label, &indent(label), rows);
+            text += &self.clipped(&line.words, &line.label, &line.indent(), rows);
         }
         text
     }
@@ -321,36 +319,6 @@ impl Screen {
         }
         text
     }
-}
-
-/// Each step as a label and its text. The routes form a column, which is part of the label.
-fn step_lines(steps: &[&Step]) -> Vec<(String, String)> {
-    /// A longer route, such as one to many nodes, does not widen the column.
-    const ROUTE_COLUMNS: usize = 20;
-    let route =
-        |step: &Step| step.route().map(|route| text::escape(&route.to_string()).into_owned());
-    let widths = steps.iter().filter_map(|step| Some(wrap::width(&route(step)?)));
-    let width = widths.filter(|width| *width <= ROUTE_COLUMNS).max().unwrap_or_default();
-    let time_width = steps.last().map_or(0, |last| time(last.time.as_ns()).len());
-    let line = |step: &&Step| {
-        let (time, summary) = (format!("{:>time_width$}", time(step.time.as_ns())), step.summary());
-        match route(step) {
-            Some(route) if wrap::width(&route) <= width => {
-                (format!("{time}{route:width$}  "), summary.to_string())
-            }
-            Some(route) => (time, format!("{route}  {summary}")),
-            None => (time, summary.to_string()),
-        }
-    };
-    steps.iter().map(line).collect()
-}
-
-fn indent(label: &str) -> String {
-    " ".repeat(wrap::width(label))
-}
-
-fn time(time_ns: u64) -> String {
-    format!("  {:>6.3} s  ", time_ns as f64 / 1e9)
 }
 
 fn height(words: &str, first: &str, next: &str) -> usize {

@@ -44,8 +44,7 @@ impl Commits {
         let is_unsynced = |table: &&String| !commits().any(|(_, name)| mentions(name, table));
         let unsynced = Vec::from_iter(tables.iter().filter(is_unsynced));
         let is_unsynced_write = |name: &str| {
-            let command = name.split(' ').next().unwrap_or_default();
-            !READS.iter().any(|read| command.eq_ignore_ascii_case(read))
+            !READS.iter().any(|read| has_command(name, read))
                 && unsynced.iter().any(|table| mentions(name, table))
         };
 
@@ -58,9 +57,10 @@ impl Commits {
         for (side, (_, period)) in runs.iter().enumerate() {
             for (exchange, name) in &requests[side] {
                 let is_awaited = period.contains(&exchange.request.at);
-                let is_write =
-                    exchange.synced_at.is_some() || is_awaited && is_unsynced_write(name);
                 let is_related = tables.iter().any(|table| mentions(name, table));
+                // A query that locks the rows of a table causes a sync too.
+                let is_commit = exchange.synced_at.is_some() && !(is_related && is_query(name));
+                let is_write = is_commit || is_awaited && is_unsynced_write(name);
                 if is_write && (!idle.contains(name) || is_awaited && is_related) {
                     names[side].push(name.clone());
                     awaited.extend(is_awaited.then(|| name.clone()));
@@ -118,6 +118,15 @@ impl Commits {
         writes.sort_by_key(|write| order.iter().position(|first| first == write));
         writes
     }
+}
+
+/// Whether a request only selects from a table. Without `FROM`, it may call a function that writes.
+fn is_query(name: &str) -> bool {
+    has_command(name, "SELECT") && name.contains('…') && !name.contains(',')
+}
+
+fn has_command(name: &str, command: &str) -> bool {
+    name.split(' ').next().is_some_and(|first| first.eq_ignore_ascii_case(command))
 }
 
 /// Whether the name of a request has the words of a table, without its schema.

@@ -51,10 +51,7 @@ fn transactions_with_the_same_last_statement_have_different_commits() {
     commits.retain(|point| point.kind == PointKind::Request && point.words == "COMMIT");
     assert_eq!(
         describe(&commits),
-        [
-            "\"COMMIT\" after \"UPDATE carts; INSERT INTO audit\"",
-            "\"COMMIT\" after \"UPDATE stock; INSERT INTO audit\""
-        ]
+        ["\"COMMIT\" of carts and audit", "\"COMMIT\" of stock and audit"]
     );
     assert_eq!(commits[1].counterpart(&[], &entries, &[]).as_ref(), Some(&commits[1]));
 }

@@ -37,16 +37,15 @@ fn an_effect_is_one_row_across_cases_and_messages() {
     ]);
     assert_eq!(grouped(&results), [[2, 0, 1]]);
     assert_eq!(of(&results)[0].name, of(&results[..1])[0].name);
-    insta::assert_snapshot!(describe(&of(&results)), @r"
-    Row 1 is wrong (seeds 2, 0 and 1):
-      POST /transfer is half done
+    insta::assert_snapshot!(describe(&of(&results)).replace(&of(&results)[0].name, "NAME"), @r"
+    Finding 1 (NAME) is a bug: POST /transfer is half done
       committed  debit
       missing    credit (2 times)
-      also       missing or repeated in other seeds: audit
+      also       missing or repeated after other faults: audit
       fault      1 things
       case       pay and refund
       message    got 90
-      why        Without `allow-failure`, each execution must pass.
+      hint       put the writes into one transaction, or use an outbox across databases.
     ");
 }
 

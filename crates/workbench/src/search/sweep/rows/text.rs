@@ -7,7 +7,11 @@ use glomers_check::Value;
 use glomers_protocol::text::{count, escape, list};
 
 use super::CaseRow;
-use crate::plan::cases::{CaseVerdict, Cause, Difference, Effect, Extent, Write};
+use crate::plan::cases::{
+    Assertion, CaseResult, CaseVerdict, Cause, Difference, Effect, Extent, Reason, Write,
+    WriteOutcome,
+};
+use crate::plan::commit_name::label;
 use crate::text::{bounded, joined};
 
 /// The page and the results have whole messages.
@@ -20,10 +24,7 @@ const CONTEXT_CHARS: usize = 136;
 pub(in crate::search::sweep) fn describe(rows: &[CaseRow]) -> String {
     let mut text = String::new();
     for (number, row) in (1..).zip(rows).filter(|(_, row)| !row.is_of_server()) {
-        let verdict = if row.verdict == CaseVerdict::Wrong { "is wrong" } else { "needs review" };
-        let noun = if row.seeds.len() == 1 { "seed" } else { "seeds" };
-        let seeds = list(&row.seeds, 4);
-        let _ = writeln!(text, "Row {number} {verdict} ({noun} {seeds}):\n{}", row.details());
+        let _ = writeln!(text, "{}\n{}", row.heading(number), row.details());
     }
     text
 }
@@ -32,6 +33,11 @@ impl CaseRow {
     /// Its effect, or else its message, in one line of any length.
     pub fn headline(&self) -> String {
         self.effect().map_or_else(|| joined(self.message.split_whitespace(), " "), Effect::headline)
+    }
+
+    /// Its verdict in one word.
+    pub fn result(&self) -> &'static str {
+        if self.verdict == CaseVerdict::Wrong { "bug" } else { self.verdict.name() }
     }
 
     /// Its cause in one short line. Text from programs is escaped.
@@ -45,17 +51,15 @@ impl CaseRow {
             // One operation may have several rows.
             let first = self.effect().and_then(|effect| effect.differences.first());
             let difference = first.map(|it| format!(": {it}")).unwrap_or_default();
-            return without_middle(&escape(&(self.headline() + &difference)), limit_chars);
+            return without_end(&escape(&(self.headline() + &difference)), limit_chars);
         };
-        let lines = Vec::from_iter(template.as_str().lines().map(escape));
-        let message = lines.join(" ");
+
+        let message = joined(template.as_str().lines().map(escape), " ");
         let with_case = format!("{message} (in {})", escape(&list(&self.cases, 1)));
         if with_case.chars().count() <= limit_chars {
             with_case
-        } else if lines.len() > 1 && message.chars().count() > limit_chars {
-            message.chars().take(limit_chars - 1).chain(['…']).collect()
         } else {
-            without_middle(&message, limit_chars)
+            without_end(&message, limit_chars)
         }
     }
 
@@ -71,31 +75,62 @@ impl CaseRow {
             }
         }
         let writes = self.effect().into_iter().flat_map(|it| it.writes.chunk_by(Write::eq));
-        let writes = writes.map(|equal| match equal.len() {
-            1 => (equal[0].outcome.name(), equal[0].name.clone()),
-            times => (equal[0].outcome.name(), format!("{} ({times} times)", equal[0].name)),
+        // A repeated write was obviously committed too.
+        let is_repeated = |name: &str| {
+            let mut all = self.effect().into_iter().flat_map(|effect| &effect.writes);
+            all.any(|write| write.outcome == WriteOutcome::Repeated && write.name == name)
+        };
+        let writes = writes.filter(|equal| {
+            equal[0].outcome != WriteOutcome::Committed || !is_repeated(&equal[0].name)
+        });
+        let writes = writes.map(|equal| {
+            let (outcome, name) = (equal[0].outcome.name(), label(&equal[0].name));
+            match equal.len() {
+                1 => (outcome, name),
+                times => (outcome, format!("{name} ({times} times)")),
+            }
         });
         let others = self.other_writes.first().map(|_| {
-            let names = list(&self.other_writes, self.other_writes.len());
-            ("also", format!("missing or repeated in other seeds: {names}"))
+            let names = list(self.other_writes.iter().map(|name| label(name)), MAX_LINES);
+            ("also", format!("missing or repeated after other faults: {names}"))
         });
         data.into_iter().chain(writes).chain(others).collect()
     }
 
-    /// The indented lines that explain it. Text from programs is escaped.
-    pub fn details(&self) -> String {
-        let case = vec![("case", list(&self.cases, 2))];
+    /// The first line of its paragraph. Text from programs is escaped.
+    pub fn heading(&self, number: usize) -> String {
+        let result = if self.verdict == CaseVerdict::Wrong { "is a bug" } else { "needs review" };
+        let effect = self.effect().map(|effect| format!(" {}", escape(&effect.headline())));
+        format!("Finding {number} ({}) {result}:{}", self.name, effect.unwrap_or_default())
+    }
+
+    /// The lines below its heading. Each has a label, which is empty if it continues the last one.
+    pub fn facts(&self) -> Vec<(&'static str, String)> {
+        let has_cases = self.cases.iter().any(|case| case != CaseResult::WHOLE);
+        let case = Vec::from_iter(has_cases.then(|| ("case", list(&self.cases, 2))));
         let fault = vec![("fault", self.fault.clone())];
-        let why = vec![("why", self.reason.clone())];
-        let (mut text, mut lines) = match self.effect() {
-            Some(effect) => (
-                format!("  {}\n", escape(&effect.headline())),
-                [self.writes(), fault, case, self.message_lines(), why].concat(),
-            ),
-            None => (String::new(), [case, self.message_lines(), fault, why].concat()),
+        let why = Vec::from_iter(self.why().map(|reason| ("why", reason.to_owned())));
+        let mut lines = match self.effect() {
+            Some(_) => [self.writes(), fault, case, self.message_lines(), why].concat(),
+            None => [case, self.message_lines(), fault, why].concat(),
         };
         lines.retain(|(_, line)| !line.is_empty());
+        lines
+    }
+
+    /// Its reason, unless the difference in the data says it all.
+    pub fn why(&self) -> Option<&str> {
+        let is_plain = self.reason == Reason::Effect.sentence();
+        let is_proven = self.has_effect() && self.verdict == CaseVerdict::Wrong;
+        (!is_plain && !is_proven).then_some(&self.reason)
+    }
+
+    /// Its facts and its hint as indented lines. Text from programs is escaped.
+    pub fn details(&self) -> String {
+        let mut lines = self.facts();
+        lines.extend(self.hint.clone().map(|hint| ("hint", hint)));
         let width = lines.iter().map(|(label, _)| label.len()).max().unwrap_or(0);
+        let mut text = String::new();
         for (label, line) in lines {
             let _ = writeln!(text, "  {label:width$}  {}", escape(&line));
         }
@@ -103,8 +138,11 @@ impl CaseRow {
     }
 
     fn message_lines(&self) -> Vec<(&'static str, String)> {
-        let others = self.other_messages.iter().map(|it| it.lines().next().unwrap_or_default());
-        let others = others.map(|line| without_middle(line, CONTEXT_CHARS)).collect();
+        // The check often fails with the same words, after those on its exit.
+        let own = Assertion::headline(&self.message);
+        let others = self.other_messages.iter().map(|message| Assertion::headline(message));
+        let others = others.filter(|line| own.is_empty() || !line.ends_with(&format!(": {own}")));
+        let others = others.map(|line| without_middle(&line, CONTEXT_CHARS)).collect();
         let labeled = |label, lines| iter::once(label).chain(iter::repeat("")).zip(lines);
         labeled("message", excerpt(&self.message)).chain(labeled("also", ends(others))).collect()
     }
@@ -124,6 +162,7 @@ impl CaseRow {
             ("other-messages", strings(&self.other_messages)),
             ("fault", Value::string(&self.fault)),
             ("reason", Value::string(&self.reason)),
+            ("hint", self.hint.as_ref().map_or(Value::Nil, Value::string)),
             ("seeds", Value::Vector(self.seeds.iter().map(|&seed| seed.into()).collect())),
             ("run", self.run.as_ref().map_or(Value::Nil, Value::string)),
         ];
@@ -173,6 +212,14 @@ fn ends(mut lines: Vec<String>) -> Vec<String> {
         lines.splice(omitted, [note]);
     }
     lines
+}
+
+/// A title of at most this length.
+fn without_end(title: &str, limit_chars: usize) -> String {
+    if title.chars().count() <= limit_chars {
+        return title.to_owned();
+    }
+    title.chars().take(limit_chars - 1).chain(['…']).collect()
 }
 
 /// A line of at most this length. Its end often has the result.
