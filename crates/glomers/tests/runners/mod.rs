@@ -216,7 +216,7 @@ fn a_call_of_the_client_of_django_can_be_half_done() {
 #[ignore = "needs Redis, pytest, Flask and Starlette"]
 fn a_call_of_the_clients_of_flask_and_starlette_can_be_half_done() {
     let files = [
-        ("conftest.py", ""),
+        ("pytest.ini", ""),
         ("bank.py", include_str!("bank.py")),
         ("test_clients.py", include_str!("test_clients.py")),
     ];
@@ -227,7 +227,23 @@ fn a_call_of_the_clients_of_flask_and_starlette_can_be_half_done() {
     let ended = sweep_with(&sandbox, "SPLIT", "0..6");
     let rows = ["flask", "starlette", "httpx"].map(|it| format!("POST /{it} is half done"));
     ended.expect_code(2).expect_said(&rows.each_ref().map(String::as_str));
-    assert!(!ended.stdout.contains("test → test"), "a fault has hit a mark: {}", ended.stdout);
+    assert!(!ended.stdout.contains("at test → test"), "a fault has hit a mark: {}", ended.stdout);
+}
+
+#[test]
+#[ignore = "needs Redis, pytest and Starlette"]
+fn a_mark_has_the_request_and_the_status_that_a_client_on_a_socket_would_see() {
+    let files = [
+        ("pytest.ini", ""),
+        ("bank.py", include_str!("bank.py")),
+        ("test_responses.py", include_str!("test_responses.py")),
+    ];
+    let Some(sandbox) = project(("python3", "-cimport pytest, starlette"), &files) else { return };
+    sandbox.glomers("init").expect_code(0);
+
+    let ended = sandbox.glomers("sweep --strategy points --seeds 0..3");
+    ended.expect_code(2).expect_said(&["\"SET saved\", in POST /later"]);
+    assert!(!ended.stdout.contains("half done"), "{}", ended.stdout);
 }
 
 #[test]

@@ -15,9 +15,7 @@ from collections.abc import Callable
 from contextlib import closing
 from socket import socket  # A mock of the network would replace the module's attribute later.
 from typing import Any
-from urllib.parse import quote, urlsplit
-
-Describe = Callable[[Any], tuple[str, str]]
+from urllib.parse import quote
 
 _is_marking = contextvars.ContextVar("is_marking", default=False)
 _lock = threading.Lock()
@@ -33,7 +31,7 @@ def _listener() -> socket:
 
 
 class Mark:
-    def __init__(self, method: str, path: str) -> None:
+    def __init__(self, method: str, path: bytes) -> None:
         self.request = f"{method} {quote(path, safe='/%')} HTTP/1.1\r\nGlomers-Mark: 1\r\n\r\n".encode()
         self.client = socket()
         with _lock:
@@ -78,16 +76,17 @@ def _status(response: Any) -> int:
     return int(response[1][:3] if isinstance(response, tuple) else response.status_code)
 
 
-def _marked(call: Callable[..., Any], describe: Describe) -> Callable[..., Any]:
+def _of_wsgi(call: Callable[..., Any]) -> Callable[..., Any]:
     @functools.wraps(call)
-    def marked(self: Any, request: Any, *arguments: Any, **options: Any) -> Any:
+    def marked(self: Any, environ: Any, *arguments: Any, **options: Any) -> Any:
         if _is_marking.get():
-            return call(self, request, *arguments, **options)
-        with closing(Mark(*describe(request))) as mark:
+            return call(self, environ, *arguments, **options)
+        path = environ["PATH_INFO"].encode("latin-1", "replace") or b"/"
+        with closing(Mark(environ["REQUEST_METHOD"], path)) as mark:
             _wait(mark.begin())
             status = 500
             try:
-                response = call(self, request, *arguments, **options)
+                response = call(self, environ, *arguments, **options)
                 status = _status(response)
                 return response
             finally:
@@ -96,16 +95,17 @@ def _marked(call: Callable[..., Any], describe: Describe) -> Callable[..., Any]:
     return marked
 
 
-def _marked_async(call: Callable[..., Any], describe: Describe) -> Callable[..., Any]:
+def _of_async_django(call: Callable[..., Any]) -> Callable[..., Any]:
     @functools.wraps(call)
-    async def marked(self: Any, request: Any) -> Any:
+    async def marked(self: Any, scope: Any) -> Any:
         if _is_marking.get():
-            return await call(self, request)
-        with closing(Mark(*describe(request))) as mark:
+            return await call(self, scope)
+        # This client encodes its path as WSGI does.
+        with closing(Mark(scope["method"], scope["path"].encode("latin-1", "replace"))) as mark:
             await _wait_in_loop(mark.begin())
             status = 500
             try:
-                response = await call(self, request)
+                response = await call(self, scope)
                 status = _status(response)
                 return response
             finally:
@@ -114,32 +114,66 @@ def _marked_async(call: Callable[..., Any], describe: Describe) -> Callable[...,
     return marked
 
 
-def _of_environ(environ: Any) -> tuple[str, str]:
-    return environ["REQUEST_METHOD"], environ["PATH_INFO"] or "/"
+class _MarkedApplication:
+    """An application of ASGI whose marks have the status that a client on a socket would get.
+
+    A test client raises an error of a background task, although the response was already complete.
+    """
+
+    def __init__(self, application: Any) -> None:
+        self.__wrapped__ = application
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self.__wrapped__, name)
+
+    async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
+        if scope["type"] != "http" or _is_marking.get():
+            await self.__wrapped__(scope, receive, send)
+            return
+        announced = status = 500
+
+        async def observe(message: Any) -> None:
+            nonlocal announced, status
+            if message["type"] == "http.response.start":
+                announced = message["status"]
+            elif message["type"] == "http.response.body" and not message.get("more_body"):
+                status = announced
+            await send(message)
+
+        with closing(Mark(scope["method"], scope["path"].encode(errors="replace"))) as mark:
+            await _wait_in_loop(mark.begin())
+            try:
+                await self.__wrapped__(scope, receive, observe)
+            finally:
+                await _wait_in_loop(mark.end(status))
 
 
-def _of_scope(scope: Any) -> tuple[str, str]:
-    return scope["method"], scope["path"]
+def _of_transport(call: Callable[..., Any]) -> Callable[..., Any]:
+    """A transport of HTTPX gets each request of a chain of redirects by itself."""
 
+    @functools.wraps(call)
+    def marked(self: Any, request: Any) -> Any:
+        if not isinstance(self.app, _MarkedApplication):
+            self.app = _MarkedApplication(self.app)
+        return call(self, request)
 
-def _of_request(request: Any) -> tuple[str, str]:
-    return request.method, urlsplit(str(request.url)).path or "/"
+    return marked
 
 
 _clients = [
-    ("django.test.client", "ClientHandler", "__call__", _marked, _of_environ),
-    ("django.test.client", "AsyncClientHandler", "__call__", _marked_async, _of_scope),
-    ("werkzeug.test", "Client", "run_wsgi_app", _marked, _of_environ),
-    ("starlette.testclient", "TestClient", "send", _marked, _of_request),
-    ("httpx", "ASGITransport", "handle_async_request", _marked_async, _of_request),
+    ("django.test.client", "ClientHandler", "__call__", _of_wsgi),
+    ("django.test.client", "AsyncClientHandler", "__call__", _of_async_django),
+    ("werkzeug.test", "Client", "run_wsgi_app", _of_wsgi),
+    ("starlette.testclient", "_TestClientTransport", "handle_request", _of_transport),
+    ("httpx", "ASGITransport", "handle_async_request", _of_transport),
 ]
 
 
 def patch_clients() -> None:
     """Adds marks to the clients that have been imported since the last call."""
     for entry in list(_clients):
-        module, name, method, mark, describe = entry
+        module, name, method, mark = entry
         client = getattr(sys.modules.get(module), name, None)
         if client is not None:
-            setattr(client, method, mark(getattr(client, method), describe))
+            setattr(client, method, mark(getattr(client, method)))
             _clients.remove(entry)

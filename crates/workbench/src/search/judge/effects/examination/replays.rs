@@ -92,7 +92,7 @@ impl<'a> Examination<'a, '_> {
         if data.stores.len() < self.stores.len() {
             self.check.gaps.insert(Gap::StateFailed);
         }
-        for store in forgetful_stores(self.run) {
+        for store in forgetful_stores(self.run, self.usual_run) {
             data.stores.remove(&store);
             self.check.gaps.insert(Gap::Forgetful);
         }
@@ -101,14 +101,17 @@ impl<'a> Examination<'a, '_> {
 }
 
 /// The stores that the faults have restarted, and that are `volatile` or keep nothing in files.
-fn forgetful_stores(run: &FaultedRun<'_>) -> BTreeSet<NodeId> {
+/// A fault may prevent a store's only write, so the `usual` run counts too.
+fn forgetful_stores(run: &FaultedRun<'_>, usual: &Account) -> BTreeSet<NodeId> {
     let restarts = |statement: &Statement, host: &NodeId| match &statement.fault {
         Some(Fault::Kill(hosts) | Fault::Deploy(hosts)) => hosts.contains(host),
         _ => false,
     };
     let mut stores = BTreeSet::new();
-    for (host, files) in run.plan.hosts().into_iter().zip(&run.account.file_uses) {
-        let is_forgetful = host.is_volatile || !(files.has_synced || files.has_written);
+    for (index, host) in run.plan.hosts().into_iter().enumerate() {
+        let mut uses = [run.account, usual].into_iter().filter_map(|it| it.file_uses.get(index));
+        let has_files = uses.any(|files| files.has_synced || files.has_written);
+        let is_forgetful = host.is_volatile || !has_files;
         if host.has_state && is_forgetful && run.faults.iter().any(|it| restarts(it, &host.name)) {
             stores.insert(host.name);
         }
