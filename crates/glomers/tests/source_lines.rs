@@ -7,8 +7,8 @@ use crate::support::{Ended, Sandbox, compile, has_virtual_time};
 /// Each `!` marks a line that a test looks for.
 const SERVICE: &str = r#"#include "shop.h"
 static long pay(char *request) {
-    if (ask("store", "add debit") == FAILED) return FAILED; // debit! <img src=x> ESCAPE[2J
-    return ask("store", "note credit"); // credit!
+    if (ask("store", "add debit") == FAILED) return FAILED; // debit!
+    return ask("store", "note credit"); // credit! <img src=x> ESCAPE[2J
 }
 int main(int count, char **words) {
     if (is(words[1], "store")) serve(store);
@@ -59,13 +59,13 @@ fn every_view_has_the_lines_of_the_faulted_request_and_of_the_missing_one() {
 
     for view in [&ended.stdout, &why, &pages[0], &pages[1]] {
         for marker in ["debit!", "credit!"] {
-            let caller = format!("called by {}, in pay", position(marker));
+            let caller = format!("{}, in pay", position(marker));
             assert!(view.contains(&caller), "{caller} is not in\n{view}");
         }
         assert!(view.contains("write(fd, line, strlen(line))"), "{view}");
-        assert!(!view.contains("<img src=x>") && !view.contains('\x1b'), "{view}");
+        assert!(view.contains("img src=x") && !view.contains('\x1b'), "{view}");
     }
-    assert!(pages[0].contains("img src=x"), "the page quotes the caller");
+    assert!(pages.iter().all(|page| !page.contains("<img src=x>")));
     let annotation = format!("::warning file={},", position("credit!").replace(':', ",line="));
     ended.expect_noted(&[&annotation]);
 }

@@ -35,7 +35,7 @@ pub(super) struct Row {
     /// The step in a few words, and in full.
     pub(super) summary: String,
     pub(super) text: String,
-    /// The lines of the project at which it happened.
+    /// The lines of the project at which it happened, unless an earlier key step has them.
     pub(super) source: Vec<SourceLine>,
     pub(super) is_key: bool,
     pub(super) is_witness: bool,
@@ -53,12 +53,19 @@ impl TrailView {
         // The ring shows the states.
         let others = others.filter(|text| nodes.is_none() || Some(text) != trail.states());
         let evidence = trail.experiment().cloned().into_iter().chain(others);
-        let steps = trail.steps.iter().take(MAX_LINES);
+        let mut rows: Vec<Row> = Vec::new();
+        for step in trail.steps.iter().take(MAX_LINES) {
+            let mut row = Row::new(step, is_key(step));
+            if rows.iter().any(|earlier| earlier.is_key && earlier.source == row.source) {
+                row.source.clear();
+            }
+            rows.push(row);
+        }
         Self {
             subject: trail.subject.clone(),
             cause: trail.cause().map(spans),
             evidence: evidence.map(|text| spans(&text)).collect(),
-            rows: steps.map(|step| Row::new(step, is_key(step))).collect(),
+            rows,
             left_out: (trail.left_out > 0).then(|| grouped(trail.left_out as f64)),
         }
     }

@@ -112,17 +112,17 @@ pub(super) fn source_rows<'a>(
     quoted: &mut Vec<&'a [SourceLine]>,
 ) -> Vec<(usize, String)> {
     let lines = source_lines(step);
-    let Some((own, callers)) = lines.split_first().filter(|_| !quoted.contains(&lines)) else {
+    if quoted.contains(&lines) {
         return Vec::new();
-    };
+    }
     // Many requests pass through one wrapper, and only its callers tell them apart.
-    let is_wrapper = quoted.iter().any(|earlier| earlier.first() == Some(own));
+    let is_in_wrapper = lines.len() > 1 && quoted.iter().any(|it| it.first() == lines.first());
     quoted.push(lines);
 
-    let mut rows = Vec::new();
-    if !is_wrapper {
-        rows.extend([(2, own.to_string()), (4, own.text.clone())]);
-    }
+    let Some((own, callers)) = lines[usize::from(is_in_wrapper)..].split_first() else {
+        return Vec::new();
+    };
+    let mut rows = vec![(2, own.to_string()), (4, own.text.clone())];
     rows.extend(callers.iter().map(|caller| (2, format!("called by {caller}"))));
     rows
 }

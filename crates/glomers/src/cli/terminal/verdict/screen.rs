@@ -64,6 +64,11 @@ pub(super) fn explanation(
         }
     };
     let (proof_rows, story_rows) = (rows_for(essential), rows_for(wanted.max(essential)));
+    // The lines of a service's code say more than any further step.
+    let story_rows = match central_height(report) {
+        rows @ 1.. if has_test(report) => story_rows.max(rows + 1),
+        _ => story_rows,
+    };
     let note_rows = if notes.is_empty() { 0 } else { 2 };
     let quote = |screen: &mut Screen| screen.excerpt(details, &conclusion.sentence);
     // A stall shows one side of a race, and the line of the crash shows the other.
