@@ -119,7 +119,7 @@ fn report_failure(draft: &Draft, failure: Failure) -> Result<ExitStatus, CliErro
     note(&format!(
         "Wrote {}, but found no test that passes and reaches a database. {remedy} with `{}`.",
         cluster::DEFAULT_FILE,
-        shell::own("test")
+        shell::own("test --nemesis none")
     ));
     let plan = match failure {
         Failure::Preparation(error) => {

@@ -23,7 +23,8 @@ const INIT_FOLDER: &str = "/docker-entrypoint-initdb.d";
 /// Without a main file, one of these will do.
 const FALLBACKS: [&str; 4] = [".dev", "-dev", ".local", ".development"];
 
-/// The files to merge: those of the project, or else of its first folder that has any.
+/// The files to merge: those of the project, or else of its first folder that has any, or else of
+/// its repository.
 pub(super) fn files(root: &Path) -> Vec<PathBuf> {
     let in_folder = |folder: &Path| {
         let find = |variants: &[&str]| {
@@ -36,6 +37,7 @@ pub(super) fn files(root: &Path) -> Vec<PathBuf> {
         if files.is_empty() { Vec::from_iter(find(&FALLBACKS)) } else { files }
     };
     let folders = [root.to_owned()].into_iter().chain(paths::children(root));
+    let folders = folders.chain([paths::repository(root).to_owned()]);
     folders.map(|folder| in_folder(&folder)).find(|files| !files.is_empty()).unwrap_or_default()
 }
 

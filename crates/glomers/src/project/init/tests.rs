@@ -235,6 +235,22 @@ fn a_workflow_does_not_invalidate_the_build() {
 }
 
 #[test]
+fn a_project_may_be_a_folder_of_its_repository() {
+    let repository = tempfile::tempdir().unwrap();
+    let write = |path: &str, text: &str| fs::write(repository.path().join(path), text).unwrap();
+    let project = repository.path().join("backend");
+    fs::create_dir_all(project.join("tests")).unwrap();
+    write(".git", "");
+    write("compose.yaml", "services: {db: {image: postgres}}");
+    write("backend/pyproject.toml", "pytest");
+    write("backend/tests/conftest.py", "");
+    write("backend/tests/test_a.py", "def test_a");
+
+    let draft = draft(&project, None).unwrap();
+    assert_eq!((&*draft.source, &*draft.directory), ("../compose.yaml", "."));
+}
+
+#[test]
 fn a_reserved_name_gets_a_suffix() {
     for name in ["test", "glomers", "db-client", "c1", "lin-kv"] {
         assert_eq!(hosts::host_name(name), format!("{name}-server"));
