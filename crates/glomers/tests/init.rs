@@ -107,7 +107,7 @@ fn a_suite_that_starts_containers_gets_advice_that_works() {
     const START: &str = "raise OSError('Cannot connect to the Docker daemon')";
     let Some(sandbox) = project_in_python(SUITE) else { return };
     sandbox.write("requirements.txt", "pytest\ntestcontainers");
-    sandbox.write("conftest.py", &format!("def pytest_runtest_setup(): {START}"));
+    sandbox.write("conftest.py", format!("def pytest_runtest_setup(): {START}"));
     sandbox.glomers("init").expect_code(2).expect_noted(&[
         "This project uses testcontainers",
         "tests/test_users.py: fails to start a container",
@@ -117,7 +117,7 @@ fn a_suite_that_starts_containers_gets_advice_that_works() {
     fs::remove_file(sandbox.path().join("cluster.toml")).expect("it is written");
     let helper = format!("import os\nif 'DATABASE_URL' not in os.environ: {START}");
     sandbox.write("conftest.py", &helper);
-    sandbox.write("tests/test_users.py", &format!("# Uses testcontainers.\n{SUITE}"));
+    sandbox.write("tests/test_users.py", format!("# Uses testcontainers.\n{SUITE}"));
     sandbox.glomers("init").expect_code(0);
 }
 

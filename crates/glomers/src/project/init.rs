@@ -52,9 +52,10 @@ pub(crate) fn draft(root: &Path, from: Option<&Path>) -> Result<Draft, String> {
     let mut variables = setup.variables.clone();
     let of_build = &suite.runner.detection.build_variables;
     let is_of_build = |name: &str| of_build.iter().any(|pattern| paths::matches(pattern, name));
-    for (name, _) in variables.extract_if(.., |name, _| is_of_build(name)) {
+    for name in variables.keys().filter(|name| is_of_build(name)) {
         omissions.push(format!("the variable {name}: it only configures the workflow's build"));
     }
+    variables.retain(|name, _| !is_of_build(name));
     if setup.is_job {
         variables.extend(workflow::implicit_variables(&suite.settings));
     }

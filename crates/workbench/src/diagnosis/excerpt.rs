@@ -248,12 +248,8 @@ impl Excerpt {
                             .map(|it| (Relevance::Interrupted, it)),
                     );
                 }
-                RowKind::Reply
-                    if is_within && row.peer.as_ref().is_some_and(|it| it.as_str() == TEST) =>
-                {
-                    if first_error.is_none() && matches!(row.name, Some(Name::Status(500..))) {
-                        first_error = Some((Relevance::ServerError, (index, node, row)));
-                    }
+                RowKind::Reply if is_within && first_error.is_none() && is_error_to_test(&row) => {
+                    first_error = Some((Relevance::ServerError, (index, node, row)));
                 }
                 RowKind::Log
                     if row.text.starts_with(LAUNCHER_PREFIX)
@@ -349,6 +345,11 @@ fn with_requests(
         rows.push((relevance, (index, 0, row)));
     }
     rows
+}
+
+fn is_error_to_test(reply: &Row) -> bool {
+    let is_to_test = reply.peer.as_ref().is_some_and(|peer| peer.as_str() == TEST);
+    is_to_test && matches!(reply.name, Some(Name::Status(500..)))
 }
 
 /// The text that a step quotes, and whether it is a warning.

@@ -141,6 +141,7 @@ mod tests {
             peer: None,
             text: text.to_owned(),
             payload_bytes: None,
+            name: None,
             mark: None,
             frames: Vec::new(),
         }
@@ -202,6 +203,7 @@ mod tests {
             end: None,
             is_about_test: true,
             interruptions: Vec::new(),
+            writes: crate::diagnosis::excerpt::WrongWrites::default(),
         };
         let log = "a: WARN slow|a: Error: reset|a:     at /a.js:7:1|a: WARN closing|a: exits";
         let mut rows = (1..).zip(log.split('|')).map(|(time_us, line)| row(time_us, line));

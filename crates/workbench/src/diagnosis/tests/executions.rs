@@ -37,6 +37,7 @@ fn failing_line(sentence: &str, stacks: &[(Option<&str>, &str, u32, i64)]) -> Op
             peer: None,
             text: FailureStack::new(case, message, frames).to_string(),
             payload_bytes: None,
+            name: None,
             mark: None,
             frames: Vec::new(),
         }
