@@ -101,9 +101,9 @@ fn an_accepted_bug_stops_no_sweep_and_fails_no_kept_test() {
     let Some(sandbox) = bank("retries-resets", "deposit", API) else { return };
     sweep(&sandbox, 1, "").expect_code(1);
     sandbox.glomers("keep").expect_code(0);
-    sandbox.glomers("accept 1").expect_said(&["known bug", "request = ", "even-if-wrong"]);
+    sandbox.glomers("accept 1").expect_said(&["is a bug", "request = ", "even-if-wrong"]);
     let ended = sweep(&sandbox, 2, "-x");
-    assert!(!ended.expect_code(0).stderr.contains("seed 0:"), "{}", ended.stderr);
+    assert!(!ended.expect_code(0).stderr.contains("Finding"), "{}", ended.stderr);
     sandbox.glomers("replay regressions").expect_code(0);
 }
 
@@ -114,9 +114,9 @@ fn an_effect_is_accepted_only_explicitly_and_can_be_kept() {
     let store = "[host.store]\nstate = \"sh -c 'grep -sn . lines; true'\"";
     sandbox.write("bank.toml", read(&sandbox, "bank.toml").replace("[host.store]", store));
     let ended = sweep(&sandbox, 1, "--format junit");
-    ended.expect_code(2).expect_said(&["takes effect twice\"", "repeated   add requests"]);
+    ended.expect_code(2).expect_said(&["takes effect twice\"", "repeated  add requests"]);
     let page = read(&sandbox, "store/sweep.html");
-    assert!(page.contains("href=\"#row-1\"") && page.contains(">repeated</dt>"), "{page}");
+    assert!(page.contains("id=\"row-1\"") && page.contains(">repeated</dt>"), "{page}");
     sandbox.glomers("keep").expect_code(0);
     sandbox.glomers("accept").expect_said(&["Nothing new", "takes effect twice"]);
     sandbox.glomers("replay regressions").expect_code(1);

@@ -43,7 +43,7 @@ impl Source {
 
         let mut code = fs::read(&path).ok()?;
         self.secrets.mask(&mut code);
-        let text = statement(&String::from_utf8_lossy(&code), frame.line)?;
+        let text = without_credentials(&statement(&String::from_utf8_lossy(&code), frame.line)?);
         let function = frame.function.as_deref().and_then(short_name).map(str::to_owned);
         Some(SourceLine { file: file.to_str()?.to_owned(), line: frame.line, function, text })
     }
@@ -101,6 +101,25 @@ fn statement(code: &str, number: u32) -> Option<String> {
     (!text.is_empty()).then(|| shorten(&text, MAX_STATEMENT_CHARS).into_owned())
 }
 
+/// A statement without the password of an address, and without the literals that follow a word such
+/// as `token`. Pages are shared more widely than some repositories.
+fn without_credentials(statement: &str) -> String {
+    const QUOTES: [char; 3] = ['"', '\'', '`'];
+    let mut secrets = Secrets::default();
+    for literal in statement.split(QUOTES) {
+        secrets.add_variable("", literal);
+    }
+    let mut masked = statement.as_bytes().to_vec();
+    secrets.mask(&mut masked);
+
+    let (public, rest) = masked.split_at(Secrets::default().public_part(&masked).len());
+    if String::from_utf8_lossy(rest).contains(QUOTES) {
+        format!("{}…", String::from_utf8_lossy(public))
+    } else {
+        String::from_utf8_lossy(&masked).into_owned()
+    }
+}
+
 /// A function without the path of its Go package. `None` for the top level of a module.
 fn short_name(function: &str) -> Option<&str> {
     let name = function.rsplit('/').next()?;
@@ -111,7 +130,19 @@ fn short_name(function: &str) -> Option<&str> {
 mod tests {
     use super::*;
 
-    const CODE: &str = "import db\n\ndb.execute(\n    CREDIT,\n    key='walrus-4711')\nlast()\n";
+    const CODE: &str = "import db\n\ndb.execute(\n    CREDIT,\n    'walrus-4711')\nlast()\n";
+
+    #[test]
+    fn a_statement_has_no_literal_that_may_be_a_credential() {
+        for (statement, expected) in [
+            ("send(b'AUTH plumtree')", "send(b'AUTH…"),
+            ("connect(host, password=\"plum\")", "connect(host, password…"),
+            ("open('db://app:plum-tree@db')", "open('db://app:*********@db')"),
+            ("post('/auth/login', token)", "post('/auth/login', token)"),
+        ] {
+            assert_eq!(without_credentials(statement), expected);
+        }
+    }
 
     #[test]
     fn a_frame_counts_only_if_it_is_one_line_of_the_project() {
@@ -143,7 +174,7 @@ mod tests {
         for file in ["ROOT/api/pay.py", "ROOT/jobs/../api/pay.py", "pay.py", "../api/pay.py"] {
             let line = find(file, 3).expect(file);
             assert_eq!(line.to_string(), "api/pay.py:3, in api.Pay");
-            assert_eq!(line.text, "db.execute(CREDIT, key='***********')");
+            assert_eq!(line.text, "db.execute(CREDIT, '***********')");
         }
         for (file, line) in [
             ("util.py", 3),

@@ -50,7 +50,7 @@ impl<'a> Ending<'a> {
 
         // The table also has a heading and an empty line. The only row needs none.
         let least = if first.row.is_some() { MIN_ACCOUNT_LINES } else { MIN_CAUSE_LINES };
-        let fitting = free.saturating_sub(least + 2).max(2);
+        let fitting = free.saturating_sub(least + 2).max(3);
         let (whole_table, table) = match self.findings.len() {
             1 if first.row.is_some() => (String::new(), String::new()),
             all if all > fitting => (self.table(all), self.table(fitting - 1)),

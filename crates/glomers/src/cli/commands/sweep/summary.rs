@@ -313,7 +313,9 @@ impl<'a> Summary<'a> {
             text += &describe_stored(&format!("seed {seed}"), &report);
             self.stored.push(report);
         }
-        if !text.is_empty() && (self.has_seeds() || self.validity == Validity::Valid) {
+        // The account of a finding names its run, and the page has all others.
+        let is_only_valid_run = self.validity == Validity::Valid && self.stored.len() == 1;
+        if !text.is_empty() && (self.has_seeds() || is_only_valid_run) {
             format.print_prose(&(text + "\n"))?;
         }
         Ok(())
