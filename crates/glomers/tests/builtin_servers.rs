@@ -83,9 +83,7 @@ fn each_state_tells_a_harmless_retry_from_a_doubled_write() {
         sandbox.write("cluster.toml", format!("version = 4\n{host}{test}"));
 
         let ended = sandbox.glomers("sweep --strategy points --seeds 0..2 --concurrency 1");
-        ended
-            .expect_code(2)
-            .expect_said(&["paid takes effect twice", "1 valid, 0 invalid, 1 unknown"]);
+        ended.expect_code(2).expect_said(&["paid takes effect twice", "1 survived, 1 to review"]);
     }
 }
 

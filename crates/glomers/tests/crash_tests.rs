@@ -18,7 +18,10 @@ fn finds(traits: &str, steps: &[&str]) {
 #[test]
 #[ignore = "takes long"]
 fn a_node_that_never_syncs_is_killed_and_keeps_its_files() {
-    finds("never-syncs adds-in-place", &["db restarts", "returned []"]);
+    finds(
+        "never-syncs adds-in-place",
+        &["db is killed, and restarts", "final read, without value"],
+    );
 }
 
 #[test]
@@ -45,13 +48,13 @@ fn files_in_any_folder_of_a_host_are_tested() {
 #[test]
 #[ignore = "takes long"]
 fn one_sync_fails_and_the_next_succeeds() {
-    finds("leaves-holes", &["fail syncs on db", "syncs work again"]);
+    finds("leaves-holes", &["fail syncs on db", "db is killed"]);
 }
 
 #[test]
 #[ignore = "takes long"]
 fn a_recovery_is_interrupted() {
-    finds("recovers-in-place", &["db restarts", "returned []"]);
+    finds("recovers-in-place", &["db is killed, and restarts", "final read, without value"]);
 }
 
 #[test]

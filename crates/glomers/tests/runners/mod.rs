@@ -224,8 +224,8 @@ fn a_call_of_the_clients_of_flask_and_starlette_can_be_half_done() {
     let Some(sandbox) = project(needs, &files) else { return };
     sandbox.glomers("init").expect_code(0);
 
-    let ended = sweep_with(&sandbox, "SPLIT", "0..6");
-    let rows = ["flask", "starlette", "httpx"].map(|it| format!("POST /{it} is half done"));
+    let ended = sweep_with(&sandbox, "SPLIT", "0..8");
+    let rows = ["flask", "wsgi", "starlette", "httpx"].map(|it| format!("POST /{it} is half done"));
     ended.expect_code(2).expect_said(&rows.each_ref().map(String::as_str));
     assert!(!ended.stdout.contains("at test → test"), "a fault has hit a mark: {}", ended.stdout);
 }

@@ -21,6 +21,12 @@ def test_flask():
     assert app.test_client().post("/flask").status_code == 200
 
 
+def test_wsgi():
+    app = Flask(__name__)
+    app.post("/<word>")(pay)
+    assert httpx.Client(transport=httpx.WSGITransport(app)).post("http://app/wsgi").status_code == 200
+
+
 def test_starlette():
     assert TestClient(starlette_app()).post("/starlette").status_code == 200
 

@@ -6,7 +6,7 @@ mod traces;
 mod writes;
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
@@ -109,6 +109,14 @@ impl Relevance {
 /// A row with its index, and the index of its node.
 type Candidate = (usize, usize, Row);
 
+/// The rows that may become steps.
+struct Found {
+    candidates: Vec<(Relevance, Candidate)>,
+    hits: Vec<Hit>,
+    /// The requests of the run without faults that the judge has found missing.
+    missing: Vec<Row>,
+}
+
 impl Excerpt {
     pub(super) fn new(case: &Case<'_>, scope: &Scope<'_>) -> Self {
         let is_about_test = case.run.nodes.iter().any(|node| node.as_str() == TEST);
@@ -144,24 +152,9 @@ impl Excerpt {
         let end = self.end.unwrap_or_default().max(*period.end());
         // Rows and steps round their times differently.
         let period = microseconds(*period.start()) - 1..=microseconds(end) + 1;
+        let Found { candidates, hits, missing } = self.find(rows, &period);
         let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        let mut finder = HitFinder::new(&self.interruptions);
-        let mut write_finder = WriteFinder::new(&self.writes);
-        let mut rows = traces::fold(rows).enumerate().inspect(|(index, row)| {
-            finder.observe(*index, row);
-            write_finder.observe(*index, row);
-        });
-        let mut others = self.candidates(&mut rows, &period);
-        if !self.writes.is_empty() {
-            // A worker may repeat its job after the test has ended.
-            rows.for_each(drop);
-            // The judge knows which requests are missing. Any others are only a consequence.
-            others.retain(|(_, (.., row))| !row.mark.is_some_and(Mark::is_absent));
-        }
-        let hits = finder.finish();
-        let (repeated, missing) = write_finder.finish(&hits);
-
-        for (relevance, (index, node, row)) in with_requests(others, &hits, repeated) {
+        for (relevance, (index, node, row)) in candidates {
             groups.entry((relevance, node, row.kind)).or_default().push((index, row));
         }
         let [limit, key_limit] = if self.is_about_test { ROWS_OF_TEST } else { ROWS };
@@ -192,9 +185,7 @@ impl Excerpt {
                 let importance = match relevance {
                     _ if !is_key => Importance::Minor,
                     Relevance::Hit | Relevance::RepeatedWrite => Importance::Cause,
-                    Relevance::Repeated if self.writes.is_empty() && row.kind.is_traffic() => {
-                        Importance::Cause
-                    }
+                    Relevance::Repeated if row.kind.is_traffic() => Importance::Cause,
                     _ => Importance::Key,
                 };
                 let lost_at =
@@ -208,6 +199,45 @@ impl Excerpt {
         let missing = missing.iter().take(MAX_MISSING).filter_map(|row| self.step(row, None));
         let missing = missing.map(|step| step.of(Importance::Cause));
         Selection { steps: steps.into_values().flatten().chain(missing).collect(), differs_at }
+    }
+
+    /// Reads the rows for those that may become steps.
+    fn find(&self, rows: &mut dyn Iterator<Item = Row>, period: &RangeInclusive<i64>) -> Found {
+        let mut hit_finder = HitFinder::new(&self.interruptions);
+        let mut write_finder = WriteFinder::new(&self.writes);
+        let mut restarted = BTreeSet::new();
+        let mut rows = traces::fold(rows).enumerate().inspect(|(index, row)| {
+            hit_finder.observe(*index, row);
+            write_finder.observe(*index, row);
+            if row.kind == RowKind::Recovery {
+                restarted.extend(row.host.clone());
+            }
+        });
+        let mut others = self.candidates(&mut rows, period);
+        if !self.writes.is_empty() {
+            // A worker may repeat its job after the test has ended.
+            rows.for_each(drop);
+        }
+        let mut hits = hit_finder.finish();
+        let (repeated, missing) = write_finder.finish(&hits);
+
+        // Equal bytes may also be a handshake, or the next iteration of a loop.
+        let is_repeated = |row: &Row| row.kind.is_traffic() && row.mark == Some(Mark::Repeated);
+        if self.writes.is_empty() {
+            let is_retry = |row: &Row| {
+                let has_restarted = row.host.as_ref().is_some_and(|it| restarted.contains(it));
+                has_restarted || hits.iter().any(|hit| hit.request.1.name == row.name)
+            };
+            others.retain(|(_, (.., row))| !is_repeated(row) || is_retry(row));
+        } else {
+            // The judge knows which writes are repeated or missing.
+            let is_absent = |row: &Row| row.mark.is_some_and(Mark::is_absent);
+            others.retain(|(_, (.., row))| !is_repeated(row) && !is_absent(row));
+            for hit in &mut hits {
+                hit.request.1.mark = None;
+            }
+        }
+        Found { candidates: with_requests(others, &hits, repeated), hits, missing }
     }
 
     /// The rows of a period, except those that differ from an earlier one only in their numbers.

@@ -45,7 +45,8 @@ fn table_of(write: &str) -> Option<&str> {
     let statement = write.to_ascii_uppercase();
     let statement = statement.trim_start_matches("BEGIN ");
     let has_table = TABLE_WRITES.iter().any(|keywords| statement.starts_with(keywords));
-    write.rsplit(' ').next().filter(|_| has_table)
+    // The digest of the statement may follow.
+    write.rsplit(' ').find(|word| !word.starts_with('#')).filter(|_| has_table)
 }
 
 #[cfg(test)]
@@ -56,7 +57,7 @@ mod tests {
     fn a_report_names_a_transaction_by_its_tables() {
         for (name, expected) in [
             ("commit after INSERT INTO a; update b; DELETE FROM a", "commit of a and b"),
-            ("COMMIT after BEGIN UPDATE a; UPDATE ONLY b", "COMMIT of a and b"),
+            ("COMMIT after BEGIN UPDATE a; UPDATE ONLY b #60e9", "COMMIT of a and b"),
             ("EXEC after SET color; LPUSH jobs", "EXEC of SET color and LPUSH jobs"),
             ("COMMIT after SELECT transfer", "COMMIT of SELECT transfer"),
             ("run after lunch", "run after lunch"),

@@ -7,6 +7,7 @@ use std::time::Duration;
 use clap::Args;
 use glomers_check::Validity;
 use glomers_protocol::text::{count, escape};
+use glomers_workbench::diagnosis::trail::Trail;
 use glomers_workbench::executor::{ExecuteError, Executor};
 use glomers_workbench::plan::span::Span;
 use glomers_workbench::plan::{Plan, PlannedDelay};
@@ -25,12 +26,12 @@ use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::bar::Bar;
 use crate::cli::terminal::search::RunProgress;
-use crate::cli::terminal::verdict::{Format, screen};
+use crate::cli::terminal::verdict::{Format, full, screen};
 use crate::cli::terminal::{output, verdict};
 use crate::execution::{Report, TestError};
 use crate::platform::{atomic_file, system};
 use crate::report::page::one_file;
-use crate::report::relations;
+use crate::report::{relations, why};
 use crate::store::run_directory::{StoreError, files};
 use crate::text::shell;
 
@@ -140,15 +141,36 @@ fn shrink_with_progress(
     })
 }
 
-/// Prints how the stored run of a shrunk plan has failed, and the delays that it still has.
+/// Prints how the stored run of a shrunk plan has failed, and what else the plan still has.
 fn print_account(report: &Report, plan: &Plan) -> Result<(), CliError> {
-    let story = screen::story(report, STORY_ROWS, Format::Human.columns());
-    for paragraph in [story, describe_delays(plan)] {
+    let (conclusion, columns) = (&report.conclusion, Format::Human.columns());
+    // The warnings about a run this short don't apply to its failure.
+    let hint = why::hint(&conclusion.findings, conclusion.trail.as_ref(), &[]);
+    for paragraph in [
+        screen::events(report, STORY_ROWS, columns),
+        describe_faults(plan, conclusion.trail.as_ref()),
+        describe_delays(plan),
+        full::hint_line(hint, columns),
+    ] {
         if !paragraph.is_empty() {
             output::print(&format!("{paragraph}\n"))?;
         }
     }
     Ok(())
+}
+
+/// A trail has only the faults near its operations, but the failure needs each one that remains.
+fn describe_faults(plan: &Plan, trail: Option<&Trail>) -> String {
+    let steps = trail.into_iter().flat_map(|trail| &trail.steps);
+    let faults = plan.nemesis_script.iter().flat_map(|script| script.text().lines());
+    if faults.clone().count() <= steps.filter(|step| step.is_fault()).count() {
+        return String::new();
+    }
+    let mut text = "The faults that remain:\n".to_owned();
+    for statement in faults.take(STORY_ROWS) {
+        text += &format!("  {}\n", escape(statement));
+    }
+    text
 }
 
 /// A delay is a choice of the plan, and no event of its run, so the trail has no step for it.

@@ -76,17 +76,23 @@ def _status(response: Any) -> int:
     return int(response[1][:3] if isinstance(response, tuple) else response.status_code)
 
 
+def _method_and_path(request: Any) -> tuple[str, bytes]:
+    """Takes an environment of WSGI, or a request of HTTPX."""
+    if isinstance(request, dict):
+        return request["REQUEST_METHOD"], request["PATH_INFO"].encode("latin-1", "replace") or b"/"
+    return request.method, request.url.path.encode(errors="replace")
+
+
 def _of_wsgi(call: Callable[..., Any]) -> Callable[..., Any]:
     @functools.wraps(call)
-    def marked(self: Any, environ: Any, *arguments: Any, **options: Any) -> Any:
+    def marked(self: Any, request: Any, *arguments: Any, **options: Any) -> Any:
         if _is_marking.get():
-            return call(self, environ, *arguments, **options)
-        path = environ["PATH_INFO"].encode("latin-1", "replace") or b"/"
-        with closing(Mark(environ["REQUEST_METHOD"], path)) as mark:
+            return call(self, request, *arguments, **options)
+        with closing(Mark(*_method_and_path(request))) as mark:
             _wait(mark.begin())
             status = 500
             try:
-                response = call(self, environ, *arguments, **options)
+                response = call(self, request, *arguments, **options)
                 status = _status(response)
                 return response
             finally:
@@ -164,6 +170,7 @@ _clients = [
     ("django.test.client", "ClientHandler", "__call__", _of_wsgi),
     ("django.test.client", "AsyncClientHandler", "__call__", _of_async_django),
     ("werkzeug.test", "Client", "run_wsgi_app", _of_wsgi),
+    ("httpx", "WSGITransport", "handle_request", _of_wsgi),
     ("starlette.testclient", "_TestClientTransport", "handle_request", _of_transport),
     ("httpx", "ASGITransport", "handle_async_request", _of_transport),
 ]

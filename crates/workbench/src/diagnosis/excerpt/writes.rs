@@ -27,7 +27,7 @@ pub(super) struct WriteFinder<'a> {
 
 impl WrongWrites {
     pub(in crate::diagnosis) fn of(effect: &Effect) -> Self {
-        let mut writes = effect.writes.clone();
+        let mut writes = effect.proven_writes();
         writes.dedup();
         Self { writes, usual: Vec::new() }
     }

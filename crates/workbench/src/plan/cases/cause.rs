@@ -136,6 +136,18 @@ impl Effect {
         format!("{} {predicate}", self.operation)
     }
 
+    /// Its writes for a report. Unless the data shows a repetition, another write with a known name
+    /// may have other values, as a compensation does.
+    pub(crate) fn proven_writes(&self) -> Vec<Write> {
+        let mut writes = self.writes.clone();
+        for write in &mut writes {
+            if write.outcome == WriteOutcome::Repeated && self.extent != Extent::Twice {
+                write.outcome = WriteOutcome::Added;
+            }
+        }
+        writes
+    }
+
     /// The names of the writes that are repeated or missing.
     pub(crate) fn wrong_writes(&self) -> impl Iterator<Item = &str> {
         use WriteOutcome::{Missing, Repeated};
@@ -159,7 +171,7 @@ impl WriteOutcome {
 
 #[cfg(test)]
 mod tests {
-    use super::WriteOutcome::{Added, Committed, Missing};
+    use super::WriteOutcome::{Added, Committed, Missing, Repeated};
     use super::*;
 
     #[test]
@@ -174,5 +186,16 @@ mod tests {
         assert_eq!(extent(false, &[Committed, Missing]), Extent::Part);
         assert_eq!(extent(false, &[Committed, Missing, Added]), Extent::Other);
         assert_eq!(extent(true, &[Committed, Missing]), Extent::Other);
+    }
+
+    #[test]
+    fn a_report_calls_a_write_repeated_only_if_the_data_shows_that() {
+        for (deviation, expected) in [(Deviation::Repeated, Repeated), (Deviation::Other, Added)] {
+            let (table, field) = ("accounts".to_owned(), Some("balance".to_owned()));
+            let differences = vec![Difference { table, field, deviation, counts: None }];
+            let (writes, remains) = (vec![Write::new("UPDATE", Repeated)], vec!["accounts".into()]);
+            let effect = Effect::new("POST /".into(), true, writes, differences, remains);
+            assert_eq!(effect.proven_writes(), [Write::new("UPDATE", expected)]);
+        }
     }
 }

@@ -335,8 +335,8 @@ pub fn checker_with_rulings(rulings: &[Ruling]) -> Box<dyn Checker> {
 fn evidence(result: &CaseResult) -> String {
     let Some(Cause::Effect(effect)) = &result.cause else { return result.explanation() };
     let writes = effect
-        .writes
-        .iter()
+        .proven_writes()
+        .into_iter()
         .map(|write| format!("{} {}", write.outcome.name(), commit_name::label(&write.name)));
     let details = effect.differences.iter().map(ToString::to_string).chain(writes);
     format!("{}: {}. {}", effect.headline(), joined(details, "; "), result.explanation())

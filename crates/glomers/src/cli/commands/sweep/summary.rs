@@ -134,7 +134,7 @@ impl<'a> Summary<'a> {
             .into_iter()
             .filter(|(_, messages)| !messages.is_empty())
             .map(|(key, messages)| (key, Value::Vector(messages.into_iter().map(group).collect())));
-        let is_of_service = planned.as_ref().is_some_and(|coverage| !coverage.has_episodes());
+        let is_of_service = planned.as_ref().is_some_and(totals::counts_faults);
         let unit = if is_of_service && !is_verbose { Unit::Run } else { Unit::Seed };
         let mut details = details_without_rows(report, unit);
         if reused > 0 {

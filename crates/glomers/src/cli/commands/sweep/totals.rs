@@ -2,19 +2,22 @@
 
 use glomers_check::Validity;
 use glomers_protocol::text::{count, grouped};
+use glomers_workbench::internal::PlanCoverage;
 use glomers_workbench::search::sweep::Report;
 use glomers_workbench::verdict::headline;
 
 use crate::report::findings::Finding;
 
-/// `Analysis invalid! 1 bug; stopped after 3 of 69 faults`. `None` unless the sweep has tried a
-/// planned fault of a service.
+/// Whether a sweep has tried a planned fault of a service. Any other one counts its seeds.
+pub(super) fn counts_faults(coverage: &PlanCoverage<'_>) -> bool {
+    let (tried, _) = coverage.counts();
+    !coverage.has_episodes() && tried > 0
+}
+
+/// `Analysis invalid! 1 bug; stopped after 3 of 69 faults`. `None` unless it [`counts_faults`].
 pub(super) fn verdict(report: &Report, findings: &[Finding<'_>]) -> Option<String> {
-    let coverage = report.plan_coverage().filter(|coverage| !coverage.has_episodes())?;
+    let coverage = report.plan_coverage().filter(counts_faults)?;
     let (tried, planned) = coverage.counts();
-    if tried == 0 {
-        return None;
-    }
 
     let tally = report.tally();
     let found = describe(findings);

@@ -26,14 +26,15 @@ pub(super) fn versions(trail: &Trail, limit: usize) -> Vec<Vec<Line>> {
     located.retain(|step| is_central(step) && !source_lines(step).is_empty());
     located.sort_by_key(|step| step.is_witness());
 
-    let has_others = steps.iter().any(|step| !is_central(step));
-    let fewest = if has_others { located.len() } else { located.len().min(1) };
-    let mut versions = vec![lines(trail, &steps, &steps)];
-    for count in (fewest..=located.len()).rev() {
-        versions.push(lines(trail, &steps, &located[..count]));
-    }
-    if !has_others {
-        versions.push(lines(trail, &steps, &[]));
+    let mut versions = vec![lines(trail, &steps, &steps, usize::MAX)];
+    versions.push(lines(trail, &steps, &located, usize::MAX));
+    if steps.iter().all(|step| is_central(step)) {
+        for count in (1..located.len()).rev() {
+            versions.push(lines(trail, &steps, &located[..count], usize::MAX));
+        }
+        // The first one loses its caller, then its text, and then its position.
+        let first = &located[..located.len().min(1)];
+        versions.extend([2, 1, 0].map(|rows| lines(trail, &steps, first, rows)));
     }
     versions
 }
@@ -41,7 +42,7 @@ pub(super) fn versions(trail: &Trail, limit: usize) -> Vec<Vec<Line>> {
 /// The rows that the central steps of a trail take, with their source code.
 pub(super) fn central_height(trail: &Trail) -> usize {
     let steps = trail.key_steps(trail.steps.iter().filter(|step| is_central(step)).count());
-    lines(trail, &steps, &steps).len()
+    lines(trail, &steps, &steps, usize::MAX).len()
 }
 
 /// The first operations of a finding that has no trail.
@@ -65,9 +66,9 @@ pub(super) fn omitted(trail: &Trail, shown: &[&Step]) -> Option<String> {
     (!parts.is_empty()).then(|| format!("… and {} in the details", parts.join(" and ")))
 }
 
-/// The lines of `steps`, with the source code of those that are `located`. The routes form a
-/// column, which is part of the label.
-fn lines(trail: &Trail, steps: &[&Step], located: &[&Step]) -> Vec<Line> {
+/// The lines of `steps`. Those that are `located` have at most `source_rows` of source code. The
+/// routes form a column, which is part of the label.
+fn lines(trail: &Trail, steps: &[&Step], located: &[&Step], source_rows: usize) -> Vec<Line> {
     let route =
         |step: &Step| step.route().map(|route| text::escape(&route.to_string()).into_owned());
     let widths = steps.iter().filter_map(|step| Some(wrap::width(&route(step)?)));
@@ -85,7 +86,8 @@ fn lines(trail: &Trail, steps: &[&Step], located: &[&Step]) -> Vec<Line> {
             None => Line::new(time, &summary.to_string()),
         });
         if located.contains(step) {
-            for (depth, words) in full::source_rows(step, &mut quoted) {
+            for (depth, words) in full::source_rows(step, &mut quoted).into_iter().take(source_rows)
+            {
                 lines.push(Line::new(" ".repeat(time_width + depth), &words));
             }
         }

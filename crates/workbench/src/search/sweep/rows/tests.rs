@@ -131,6 +131,17 @@ fn a_long_message_shows_its_difference() {
 }
 
 #[test]
+fn the_first_line_of_a_message_says_why_its_case_has_failed() {
+    for (message, expected) in [
+        ("a_test.go:7:\nno rows\nTest: A", "a_test.go:7: no rows"),
+        ("KeyError\nDuring handling of the above exception, another:\nFailed: 2", "Failed: 2"),
+    ] {
+        let facts = of(&seeds([vec![failure("pay", message)]]))[0].facts();
+        assert!(facts.contains(&("message", expected.to_owned())), "{facts:?}");
+    }
+}
+
+#[test]
 fn accepting_a_case_hides_no_exit_in_a_result_without_problems() {
     let cases = vec![failure("pay", "got 90")];
     let seed = SeedResult { cases, ..result(0, 1, Some("node-exited")) };

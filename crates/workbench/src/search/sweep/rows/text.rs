@@ -20,6 +20,10 @@ const MAX_LINE_BYTES: usize = 400;
 /// The same for a line that only accompanies a diff, or introduces another message.
 const CONTEXT_CHARS: usize = 136;
 
+/// The lines between the exceptions of a chain.
+const CHAINED: [&str; 2] =
+    ["During handling of the above exception", "The above exception was the"];
+
 /// A paragraph for each row of the cases. Text from programs is escaped.
 pub(in crate::search::sweep) fn describe(rows: &[CaseRow]) -> String {
     let mut text = String::new();
@@ -74,16 +78,13 @@ impl CaseRow {
                 data.push(("written", list(names, MAX_LINES)));
             }
         }
-        let writes = self.effect().into_iter().flat_map(|it| it.writes.chunk_by(Write::eq));
+
+        let mut writes = self.effect().map(Effect::proven_writes).unwrap_or_default();
         // A repeated write was obviously committed too.
-        let is_repeated = |name: &str| {
-            let mut all = self.effect().into_iter().flat_map(|effect| &effect.writes);
-            all.any(|write| write.outcome == WriteOutcome::Repeated && write.name == name)
-        };
-        let writes = writes.filter(|equal| {
-            equal[0].outcome != WriteOutcome::Committed || !is_repeated(&equal[0].name)
-        });
-        let writes = writes.map(|equal| {
+        let all = writes.clone();
+        let is_repeated = |name: &str| all.contains(&Write::new(name, WriteOutcome::Repeated));
+        writes.retain(|it| it.outcome != WriteOutcome::Committed || !is_repeated(&it.name));
+        let writes = writes.chunk_by(Write::eq).map(|equal| {
             let (outcome, name) = (equal[0].outcome.name(), label(&equal[0].name));
             match equal.len() {
                 1 => (outcome, name),
@@ -194,6 +195,17 @@ fn effect_value(effect: &Effect, other_writes: Value) -> Value {
 fn excerpt(message: &str) -> Vec<String> {
     let lines = message.lines().map(|line| joined(line.split_whitespace(), " "));
     let mut lines = Vec::from_iter(lines.filter(|line| !line.is_empty()));
+    // Python prints the exceptions that were handled before the one that has failed the case.
+    if let Some(last) = lines.iter().rposition(|line| CHAINED.iter().any(|it| line.starts_with(it)))
+    {
+        lines.drain(..=last);
+    }
+    // Go's runner has the position of an assertion on a line of its own.
+    if lines.len() > 1 && lines[0].ends_with(':') && !lines[0].contains(' ') {
+        let position = lines.remove(0);
+        lines[0] = format!("{position} {}", lines[0]);
+    }
+
     let is_change = |line: &String| line.starts_with(['-', '+']);
     let is_long = lines.len() > MAX_LINES || lines.iter().any(|it| it.len() > MAX_LINE_BYTES);
     if is_long && lines[1..].iter().any(is_change) {
