@@ -176,7 +176,10 @@ impl RunPage {
             .extend(outcomes.map(|[ok, info, fail]| {
                 ("outcomes", format!("{ok} ok, {fail} fail, {info} info"))
             }));
-        metrics.extend(summary.figures.iter().map(|(name, value)| (*name, grouped(*value))));
+        // The other metrics are about messages and their latencies.
+        if !is_service {
+            metrics.extend(summary.figures.iter().map(|(name, value)| (*name, grouped(*value))));
+        }
         let logs = files_in(files::NODE_LOGS, relative, directory);
         let first_log = first_log(summary.headline.as_ref(), &logs);
         let state = summary.state.name();
