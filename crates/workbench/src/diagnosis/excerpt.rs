@@ -406,14 +406,7 @@ mod tests {
         let row = |(kind, text): (RowKind, &str)| Row {
             time_us: Some(1_000),
             sequence: 0,
-            kind,
-            host: Some(worker.clone()),
-            peer: None,
-            text: text.to_owned(),
-            payload_bytes: None,
-            name: None,
-            mark: None,
-            frames: Vec::new(),
+            ..Row::new(kind, Some(worker.clone()), text.to_owned())
         };
         for blank in
             ["", "   ", "[pool] ", "\tor later.", "[2026-01-01 00:00:03,120: WARNING/Main] "]

@@ -133,17 +133,11 @@ mod tests {
     /// `a: text` is a line of host `a`.
     fn row(time_us: i64, line: &str) -> Row {
         let (host, text) = line.split_once(": ").expect("it has a host");
+        let kind = if text == "exits" { RowKind::Exit } else { RowKind::Log };
         Row {
             time_us: Some(time_us),
             sequence: 0,
-            kind: if text == "exits" { RowKind::Exit } else { RowKind::Log },
-            host: Some(host.into()),
-            peer: None,
-            text: text.to_owned(),
-            payload_bytes: None,
-            name: None,
-            mark: None,
-            frames: Vec::new(),
+            ..Row::new(kind, Some(host.into()), text.to_owned())
         }
     }
 

@@ -29,17 +29,11 @@ fn failing_line(sentence: &str, stacks: &[(Option<&str>, &str, u32, i64)]) -> Op
 
     let mut rows = stacks.iter().map(|&(case, message, line, before_ms)| {
         let frames = vec![Frame { file: "a_test.go".to_owned(), line, function: None }];
+        let text = FailureStack::new(case, message, frames).to_string();
         Row {
             time_us: Some(reported_us - 1_000 * before_ms),
             sequence: 0,
-            kind: RowKind::Log,
-            host: Some("n0".into()),
-            peer: None,
-            text: FailureStack::new(case, message, frames).to_string(),
-            payload_bytes: None,
-            name: None,
-            mark: None,
-            frames: Vec::new(),
+            ..Row::new(RowKind::Log, Some("n0".into()), text)
         }
     });
     let mut trail = script.explain(&Finding::of(FindingKind::TestFailed, sentence, [index, end]));
