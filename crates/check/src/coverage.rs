@@ -1,5 +1,6 @@
 //! Whether a history tested anything. A recorder that never reached its system must not pass.
 
+use crate::per_key::keyed_transaction;
 use crate::{Operation, Value};
 
 /// The functions, and the steps of transactions, whose success reveals nothing about the state.
@@ -64,7 +65,8 @@ impl Coverage {
 }
 
 fn is_read(entry: &Operation) -> bool {
-    let steps = entry.value.as_sequence().unwrap_or_default();
+    let value = keyed_transaction(&entry.value).unwrap_or(&entry.value);
+    let steps = value.as_sequence().unwrap_or_default();
     let functions: Option<Vec<&str>> = steps.iter().map(function_of_step).collect();
     match functions.filter(|functions| !functions.is_empty()) {
         Some(functions) => functions.iter().any(|function| !BLIND.contains(function)),

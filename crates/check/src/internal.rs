@@ -21,6 +21,11 @@ pub fn build_for_run(entry: &Entry, options: &CheckOptions) -> Guarded {
     entry.build(options).requiring(Required::Nothing)
 }
 
+/// Whether the checker's values are transactions.
+pub fn has_steps(entry: &Entry) -> bool {
+    entry.has_steps
+}
+
 /// The checker `register`, with the initial value as the [`ZeroValue`].
 pub fn zeroed_register() -> &'static Entry {
     &crate::registry::ZEROED_REGISTER

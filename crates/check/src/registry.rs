@@ -47,6 +47,11 @@ pub struct Entry {
     functions: &'static [&'static str],
     /// Whether it checks one object, unless [`CheckOptions::keys`] says otherwise.
     is_single: bool,
+    /// Whether its values are transactions. Their steps name the objects, so a field `key` does
+    /// not, and only pairs split the history.
+    pub(crate) has_steps: bool,
+    /// Whether it knows nothing about keys, so that each key needs its own checker.
+    needs_split: bool,
     /// What a history must have tested to be valid.
     pub(crate) coverage: Required,
     new: fn(&CheckOptions) -> Box<dyn Checker>,
@@ -70,15 +75,17 @@ impl Entry {
             needs_the_end: false,
             functions: &[],
             is_single: false,
+            has_steps: false,
+            needs_split: false,
             coverage: Required::Nothing,
             new,
         }
     }
 
-    /// Whether it checks each key for linearizability, and so separates the keys itself.
+    /// Whether it checks that each key is a linearizable object.
     #[doc(hidden)]
     pub fn is_linear(&self) -> bool {
-        self.takes_keys && self.functions.is_empty()
+        self.takes_keys && !self.needs_split && !self.has_steps
     }
 
     /// Builds the checker. It is [`Guarded`]: a malformed history is `unknown`. In strict mode, so
@@ -88,7 +95,12 @@ impl Entry {
         // Maelstrom and Jepsen skip what they do not know.
         let scope = (options.mode == Mode::Strict)
             .then(|| Scope::new(self.name, self.functions, is_single));
-        let checker = if self.takes_keys && !self.is_linear() && options.keys != Keys::None {
+        let has_keys = match options.keys {
+            Keys::None => false,
+            Keys::InValue => true,
+            Keys::Beside => !self.has_steps,
+        };
+        let checker = if self.needs_split && has_keys {
             let (new, of_key) = (self.new, CheckOptions { keys: Keys::None, ..options.clone() });
             Box::new(PerKey::new(options.keys == Keys::InValue, move || new(&of_key)))
         } else {
@@ -179,12 +191,15 @@ static ENTRIES: [Entry; 27] = [
     ),
     entry(
         "multi-register",
-        &[Takes::Initial],
+        &[Takes::Transactions, Takes::Keys, Takes::Initial],
         "Linearizable transactions that read and write several registers. Decided by search, so \
          only for short histories.",
         |options| {
             let model = Builtin::MultiRegister(MultiRegister::new(options.initial.clone()));
-            Box::new(search(model, options))
+            match options.keys {
+                Keys::InValue => Box::new(search(model, options).by_key()),
+                Keys::None | Keys::Beside => Box::new(search(model, options)),
+            }
         },
     ),
     entry("mutex", &[Takes::Keys], "A linearizable lock: acquire and release.", |options| {
@@ -207,40 +222,40 @@ static ENTRIES: [Entry; 27] = [
     ),
     entry(
         "list-append",
-        &[Takes::Models],
+        &[Takes::Transactions, Takes::Models],
         "Isolation of transactions that append to lists and read them.",
         list_append,
     ),
     entry(
         "rw-register",
-        &[Takes::Models, Takes::VersionOrders, Takes::Initial],
+        &[Takes::Transactions, Takes::Models, Takes::VersionOrders, Takes::Initial],
         "Isolation of transactions that write registers and read them.",
         rw_register,
     ),
     entry(
         "read-committed",
-        &[Takes::Initial],
+        &[Takes::Transactions, Takes::Initial],
         "Transactions over registers read only committed, final values, and never depend on each \
          other in a cycle. Decided exactly.",
         |options| weak(Level::ReadCommitted, options),
     ),
     entry(
         "monotonic-atomic-view",
-        &[Takes::Initial],
+        &[Takes::Transactions, Takes::Initial],
         "Transactions over registers: after reading from a transaction, nothing older than its \
          writes is read. Decided exactly.",
         |options| weak(Level::MonotonicAtomicView, options),
     ),
     entry(
         "read-atomic",
-        &[Takes::Initial],
+        &[Takes::Transactions, Takes::Initial],
         "Transactions over registers see either all of another transaction's writes or none. \
          Decided exactly.",
         |options| weak(Level::ReadAtomic, options),
     ),
     entry(
         "causal",
-        &[Takes::Initial],
+        &[Takes::Transactions, Takes::Initial],
         "Transactions over registers: seeing an effect means seeing its causes, and each process \
          keeps its order. Decided exactly.",
         |options| weak(Level::Causal, options),
@@ -307,7 +322,7 @@ static ENTRIES: [Entry; 27] = [
     ),
     entry(
         "long-fork",
-        &[],
+        &[Takes::Transactions],
         "Jepsen's long fork: no two reads see two writes in opposite orders.",
         |options| Box::new(LongFork::new(options.mode)),
     ),
@@ -355,7 +370,10 @@ pub(crate) static ZEROED_REGISTER: Entry =
 enum Takes {
     Models,
     VersionOrders,
+    /// Keys, which it separates itself.
     Keys,
+    /// Transactions, alone or each in a pair with a key.
+    Transactions,
     Initial,
     /// A history without reads, because it only counts outcomes.
     NoReads,
@@ -374,22 +392,24 @@ const fn entry(
     new: fn(&CheckOptions) -> Box<dyn Checker>,
 ) -> Entry {
     let mut entry = Entry { coverage: Required::Read, ..Entry::new(name, doc, new) };
+    let mut separates_keys = false;
     let mut index = 0;
     while index < takes.len() {
         match takes[index] {
             Takes::NoReads => entry.coverage = Required::Success,
             Takes::Models => entry.takes_models = true,
             Takes::VersionOrders => entry.takes_version_orders = true,
-            Takes::Keys => (entry.takes_keys, entry.is_single) = (true, true),
+            Takes::Keys => (entry.takes_keys, separates_keys) = (true, true),
+            Takes::Transactions => (entry.takes_keys, entry.has_steps) = (true, true),
             Takes::Initial => entry.takes_initial = true,
             Takes::WholeHistory => entry.needs_the_end = true,
-            Takes::Object(functions) => {
-                (entry.functions, entry.takes_keys, entry.is_single) = (functions, true, true);
-            }
+            Takes::Object(functions) => (entry.functions, entry.takes_keys) = (functions, true),
             Takes::Functions(functions) => entry.functions = functions,
         }
         index += 1;
     }
+    entry.is_single = entry.takes_keys && !entry.has_steps;
+    entry.needs_split = entry.takes_keys && !separates_keys;
     entry
 }
 

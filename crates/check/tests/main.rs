@@ -6,6 +6,7 @@ mod counters_and_ids;
 mod coverage;
 mod findings;
 mod formats;
+mod independent;
 mod jepsen_checkers;
 mod kafka;
 mod layouts;

@@ -286,7 +286,8 @@ fn examine(
             if let Some(zero) = zero {
                 choice.assume_missing(zero, watch);
             }
-            Examination::new(choice, recognition.keys(), metadata, question.mode)
+            let keys = choice.guess.keys.unwrap_or(recognition.keys());
+            Examination::new(choice, keys, metadata, question.mode)
         }
         // If the damage comes so early that nothing can be recognized, report the damage.
         Err(reason) => {
@@ -392,9 +393,15 @@ fn usual_names(
 ) -> Names {
     let has_workload =
         question.workload.or(metadata.workload.map(|(workload, _)| workload)).is_some();
-    if has_workload && question.checker.is_none()
-        || question.checker.is_none() && recognition.kind().is_ok()
-    {
+    // The names suit all checkers of a kind of object: `queue` and `total-queue`, `pn-counter` and
+    // `counter`.
+    let is_meant = |recognition: &Recognition| {
+        let Ok(kind) = recognition.kind() else { return false };
+        let is_alike =
+            |checker: &str| checker.ends_with(kind.checker) || kind.checker.ends_with(checker);
+        question.checker.as_deref().is_none_or(is_alike)
+    };
+    if has_workload && question.checker.is_none() || is_meant(recognition) {
         return Names::default();
     }
     let guesses: Vec<Names> = Names::guesses(recognition.functions()).collect();
@@ -405,15 +412,7 @@ fn usual_names(
             names.rename(&mut operation);
             renamed.observe(&operation);
         }
-        let kind = renamed.kind();
-        // The names suit all checkers of a kind of object: `queue` and `total-queue`, `pn-counter`
-        // and `counter`.
-        let is_meant = |checker: &str| {
-            kind.as_ref().is_ok_and(|kind| {
-                checker.ends_with(kind.checker) || kind.checker.ends_with(checker)
-            })
-        };
-        if question.checker.as_deref().map_or(kind.is_ok(), is_meant) {
+        if is_meant(&renamed) {
             *recognition = renamed;
             return names;
         }

@@ -12,7 +12,8 @@ use std::collections::BTreeSet;
 use self::acknowledgments::Acknowledgments;
 use self::fit::Fit;
 use crate::formats::Format;
-use crate::registry::Keys;
+use crate::per_key::keyed_transaction;
+use crate::registry::{Entry, Keys};
 use crate::{Name, Operation, Value};
 
 /// The maximum number of different functions, more than any history has.
@@ -35,9 +36,13 @@ pub struct Recognition {
     cas_count: u64,
     /// Compare-and-sets whose second half is itself a pair.
     nested_cas_count: u64,
-    /// Whether a `put` had a value that is not a string.
+    /// Whether a `put` or a `write` had a value that is not a string.
     has_put_values: bool,
     transactions: Transactions,
+    /// Whether some transaction has steps and is in a pair with a key.
+    has_keyed_steps: bool,
+    /// The first request that is not a pair of a key and a transaction.
+    without_keyed_steps: Option<u64>,
     reads: Reads,
     /// The second halves of the pairs that reads returned.
     keyed_reads: Reads,
@@ -95,7 +100,7 @@ impl Recognition {
         if !self.functions.contains(&*operation.f) && self.functions.len() < FUNCTION_LIMIT {
             self.functions.insert(operation.f.clone());
         }
-        self.transactions.observe(operation);
+        let transaction = self.observe_transaction(operation);
         self.acknowledgments.observe(operation);
         let [whole, keyed, steps] = &mut self.fits;
         whole.observe(operation, &operation.value);
@@ -104,7 +109,7 @@ impl Recognition {
         }
         if !self.transactions.has_others || matches!(operation.f.as_str(), "send" | "poll" | "txn")
         {
-            steps.observe_steps(operation);
+            steps.observe_steps(operation, transaction);
         }
         if operation.is_invoke() {
             self.observe_invocation(operation);
@@ -115,6 +120,24 @@ impl Recognition {
                 self.has_keyed_read |= self.adds_pairs == Some(true) && key.as_sequence().is_none();
             }
         }
+    }
+
+    /// Adds an entry as a transaction, and returns its value without a key.
+    fn observe_transaction<'a>(&mut self, operation: &'a Operation) -> &'a Value {
+        // Elle's short form has only completions.
+        let is_request = operation.is_invoke() || self.invocation_count == 0;
+        let keyed = keyed_transaction(&operation.value);
+        if is_request && keyed.is_none() {
+            self.without_keyed_steps.get_or_insert(operation.index);
+        }
+
+        // A pair in reply to a request without a key is only a wrong reply.
+        let keyed = keyed.filter(|_| is_request || self.without_keyed_steps.is_none());
+        let steps = keyed.and_then(Value::as_sequence).unwrap_or_default();
+        self.has_keyed_steps |= !steps.is_empty();
+        let transaction = keyed.unwrap_or(&operation.value);
+        self.transactions.observe(operation, transaction);
+        transaction
     }
 
     fn observe_invocation(&mut self, operation: &Operation) {
@@ -132,7 +155,7 @@ impl Recognition {
             *self.adds_pairs.get_or_insert(true) &=
                 matches!(operation.value.as_sequence(), Some([_, _]));
         }
-        if operation.f == "put" {
+        if operation.f == "put" || operation.f == "write" {
             let item =
                 operation.value.as_sequence().and_then(<[Value]>::last).unwrap_or(&operation.value);
             self.has_put_values |= item.as_str().is_none();
@@ -150,7 +173,7 @@ impl Recognition {
             return;
         };
         self.has_keyed_read |=
-            second.is_nil() && matches!(operation.f.as_str(), "read" | "get" | "dequeue");
+            second.is_nil() && matches!(operation.f.as_str(), "read" | "get" | "dequeue" | "drain");
         self.pair_count += 1;
         // A compare-and-set of a single register is a pair too, but it does not read a value.
         self.read_pair_count += u64::from(second.is_nil() && !is_cas);
@@ -158,7 +181,18 @@ impl Recognition {
             u64::from(is_cas && second.as_sequence().is_some_and(|pair| pair.len() == 2));
     }
 
-    /// Where the operations name their key.
+    /// Where the operations name the keys that split the history for this checker.
+    pub fn keys_for(&self, checker: &Entry) -> Keys {
+        if checker.has_steps && self.has_keyed_steps {
+            Keys::InValue
+        } else if checker.has_steps || !checker.takes_keys {
+            Keys::None
+        } else {
+            self.keys()
+        }
+    }
+
+    /// Where the operations on single objects name their key.
     pub fn keys(&self) -> Keys {
         let all = |count: u64| count == self.invocation_count && count > 0;
         let has_keyed_cas = self.cas_count > 0 && self.nested_cas_count == self.cas_count;
@@ -177,11 +211,20 @@ impl Recognition {
         self.keys() == Keys::Beside && self.without_pair.is_some()
     }
 
-    /// Checks that all operations have a key, or none.
+    /// Checks that all operations have a key for this checker, or none.
     ///
     /// # Errors
     /// A sentence that names the first operation without one.
-    pub fn check_keys(&self) -> Result<(), String> {
+    pub fn check_keys(&self, checker: &Entry) -> Result<(), String> {
+        if checker.has_steps {
+            return match self.without_keyed_steps {
+                Some(index) if self.has_keyed_steps => Err(format!(
+                    "Operation {index} is not a [key, transaction] pair, but others are. Give \
+                     every transaction a key, or none."
+                )),
+                _ => Ok(()),
+            };
+        }
         match (self.without_key, self.without_pair) {
             (Some(index), _) if self.has_key && self.keys() != Keys::InValue => Err(format!(
                 "Operation {index} has no key, but others do. Give every operation a key, or add \
@@ -215,7 +258,9 @@ impl Recognition {
         let only =
             |allowed: &[&str]| self.functions.iter().all(|function| allowed.contains(&&**function));
         let may_be_set = only(&["add", "read"]) && !self.reads().is_decisive();
-        may_have_keys || may_be_lists || may_be_set
+        // A queue is drained only at the end.
+        let may_be_drained = only(&["enqueue", "dequeue"]);
+        may_have_keys || may_be_lists || may_be_set || may_be_drained
     }
 
     /// A clause on how the values differ from the model of a checker that [`kind`](Self::kind) has
@@ -306,8 +351,12 @@ impl Recognition {
         if only(&["enqueue", "dequeue"]) {
             return because("queue", "");
         }
+        if only(&["enqueue", "dequeue", "drain"]) {
+            return because("total-queue", "");
+        }
         let has_texts = any(&["put"]) && !self.has_put_values;
-        if only(&["append", "put", "get", "read"]) && (any(&["append"]) || has_texts) {
+        let is_log = only(&["append", "put", "write", "get", "read"]);
+        if is_log && (any(&["append"]) || has_texts) {
             return because("log", ", as in a log or a string store");
         }
         let functions =
@@ -321,16 +370,14 @@ impl Recognition {
 }
 
 impl Transactions {
-    fn observe(&mut self, operation: &Operation) {
+    fn observe(&mut self, operation: &Operation, transaction: &Value) {
         // A nil value, or the completion of an operation that did not succeed, says nothing about
         // the kind.
-        if self.has_others
-            || operation.value.is_nil()
-            || !(operation.is_invoke() || operation.is_ok())
+        if self.has_others || transaction.is_nil() || !(operation.is_invoke() || operation.is_ok())
         {
             return;
         }
-        let Some(steps) = operation.value.as_sequence() else {
+        let Some(steps) = transaction.as_sequence() else {
             self.has_others = true;
             return;
         };

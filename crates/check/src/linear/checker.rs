@@ -9,6 +9,7 @@ use super::explain::{OfKey, explain, verdict_by_key};
 use super::finish::outcomes;
 use super::object_checker::ObjectChecker;
 use super::{Call, Model, Unsuitable};
+use crate::per_key::take_key;
 use crate::wording::Json;
 use crate::{
     Checker, Interrupt, Operation, OperationKind, Pairing, Requirement, Validity, Value, Verdict,
@@ -277,26 +278,11 @@ impl<M: Model> Checker for Linearizability<M> {
 
 /// Takes the key out of an operation's value.
 fn split_key(operation: &mut Operation) -> Result<Value, Unsuitable> {
-    match std::mem::take(&mut operation.value) {
-        Value::Vector(items) | Value::List(items) if items.len() == 2 => {
-            let mut items = items.into_iter();
-            let (Some(key), Some(value)) = (items.next(), items.next()) else {
-                unreachable!("the guard saw two items")
-            };
-            operation.value = value;
-            Ok(key)
-        }
-        // A compare-and-set may be written as `[key old new]`.
-        Value::Vector(mut items) | Value::List(mut items)
-            if items.len() == 3 && operation.f == "cas" =>
-        {
-            let key = items.remove(0);
-            operation.value = Value::Vector(items);
-            Ok(key)
-        }
-        other => Err(Unsuitable::new(
+    take_key(operation).ok_or_else(|| {
+        let value = Json(&operation.value);
+        Unsuitable::new(
             operation,
-            format!("its value is {}, which is not a [key, value] pair", Json(&other)),
-        )),
-    }
+            format!("its value is {value}, which is not a [key, value] pair"),
+        )
+    })
 }

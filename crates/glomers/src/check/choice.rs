@@ -1,6 +1,6 @@
 //! Chooses the checkers for a history: from the command line, from the run, or from its operations.
 
-use glomers_check::internal::{Recognition, zeroed_register};
+use glomers_check::internal::{Recognition, has_steps, zeroed_register};
 use glomers_check::registry::{self, CheckOptions, Entry, Keys};
 use glomers_check::{Availability, Checker, Exceptions, Stats, Value};
 use glomers_workbench::internal::{Part, TEST, checker_with_rulings};
@@ -31,10 +31,11 @@ pub(super) struct Choice {
 }
 
 /// A guess based on the beginning of a history. The rest of the history may contradict it.
-#[derive(Debug, Default)]
 pub(super) struct Guess {
     pub(super) checker: Option<&'static str>,
-    keys: Option<Keys>,
+    entry: &'static Entry,
+    /// Where the operations name their key, if that is a guess.
+    pub(super) keys: Option<Keys>,
 }
 
 impl Choice {
@@ -53,9 +54,9 @@ impl Choice {
 }
 
 impl Guess {
-    /// Whether the checker could check each key separately, but no keys were found.
+    /// Whether the checker treats the history as one object, because no keys were found.
     pub(super) fn lacks_keys(&self) -> bool {
-        self.keys == Some(Keys::None)
+        self.keys == Some(Keys::None) && !has_steps(self.entry)
     }
 
     /// Why a violation would prove nothing, if the checker is a guess that the values don't fit.
@@ -85,10 +86,10 @@ impl Guess {
             }
         }
         if self.keys.is_some() {
-            all.check_keys()?;
+            all.check_keys(self.entry)?;
         }
         match self.keys {
-            Some(guessed) if guessed != all.keys() => Err(
+            Some(guessed) if guessed != all.keys_for(self.entry) => Err(
                 "The first operations specify their keys differently from later ones. Split the \
                  history, or specify every key in the same way: as a [key, value] pair, or in a \
                  field that you name with --fields key=NAME."
@@ -127,7 +128,7 @@ pub(super) fn choose(
 
 /// A single checker.
 fn single(
-    entry: &Entry,
+    entry: &'static Entry,
     guessed: Option<&'static str>,
     beginning: &Recognition,
     question: &Question,
@@ -136,9 +137,9 @@ fn single(
     watch: &Watch,
 ) -> Result<Choice, String> {
     require_use_of_options(entry, question)?;
-    let keys = if entry.takes_keys { beginning.keys() } else { Keys::None };
+    let keys = beginning.keys_for(entry);
     Ok(Choice {
-        guess: Guess { checker: guessed, keys: entry.takes_keys.then_some(keys) },
+        guess: Guess { checker: guessed, entry, keys: entry.takes_keys.then_some(keys) },
         checked_as: name_with(entry, keys, question, metadata),
         reason: reason_with(reason, entry, question) + ignored_results(entry),
         is_recorded_register: entry.name == zeroed_register().name
@@ -211,10 +212,8 @@ fn workload_choice(
 ) -> Result<Choice, String> {
     let entry = workload.checker;
     require_use_of_options(entry, question)?;
-    // The workload's clients record `[key, value]`, but other programs may use a field `key`.
-    let key_field = (workload.keys == Keys::InValue && beginning.has_keys_only_beside())
-        .then_some(Keys::Beside);
-    let keys = key_field.unwrap_or(workload.keys);
+    let other_keys = other_keys(workload, beginning, metadata);
+    let keys = other_keys.unwrap_or(workload.keys);
     let options = options(keys, workload.is_maelstroms(), question, metadata, watch);
     let rulings = &metadata.facts.rulings;
     let checker: Box<dyn Checker> = match workload.name == TEST {
@@ -230,7 +229,7 @@ fn workload_choice(
         general.push((Part::Availability, Box::new(Availability::new(goal))));
     }
     Ok(Choice {
-        guess: Guess { checker: None, keys: key_field },
+        guess: Guess { checker: None, entry, keys: other_keys },
         is_recorded_register: false,
         checked_as,
         reason: reason_with(who, entry, question),
@@ -243,6 +242,17 @@ fn workload_choice(
         needs_the_end: entry.needs_the_end,
         needs_sessions: needs_sessions(entry, question, metadata),
     })
+}
+
+/// Where a history has its keys, if that is not where the workload's own clients record them.
+fn other_keys(workload: &Definition, beginning: &Recognition, metadata: &Metadata) -> Option<Keys> {
+    let is_recorded = metadata.plan.is_none();
+    let has_pairs = beginning.keys_for(workload.checker) == Keys::InValue;
+    match workload.keys {
+        Keys::InValue if beginning.has_keys_only_beside() => Some(Keys::Beside),
+        Keys::None if is_recorded && has_pairs => Some(Keys::InValue),
+        _ => None,
+    }
 }
 
 fn options(

@@ -18,7 +18,6 @@ const HISTORIES: &[(&str, &str, &[&str])] = &[
             "write 1; read nil > 1; delete nil; read nil > :not-found",
             "write {:x 1}; write {:y 2}; read nil > {:x 1 :y 2}",
             "write [1 5]; write [2 6]; read 1 > [1 5]; read 2 > [2 6]",
-            "write [0 [[:w 1 3] [:w 2 4]]]; read [0 [[:r 1 nil]]] > [0 [[:r 1 3]]]",
         ],
     ),
     ("register", "write :a; write :b; read 0 > :a", &[]),

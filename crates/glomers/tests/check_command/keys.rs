@@ -117,3 +117,78 @@ fn an_anomaly_needs_no_invocations() {
         }
     }
 }
+
+/// A history of consecutive operations, each with its function, its argument and its result.
+fn consecutive(operations: &[[&str; 3]]) -> String {
+    let mut text = String::new();
+    for [f, argument, result] in operations {
+        text += &format!("{{:process 0 :type :invoke :f :{f} :value {argument}}}\n");
+        text += &format!("{{:process 0 :type :ok :f :{f} :value {result}}}\n");
+    }
+    text
+}
+
+fn check_text(text: &str, options: &str) -> Ended {
+    with_files(&[("h.edn", text)]).glomers(format!("check h.edn {options}"))
+}
+
+#[test]
+fn transactions_in_pairs_are_checked_by_key() {
+    let history = |seen: &str| {
+        consecutive(&[
+            ["txn", "[7 [[:w 1 3] [:w 2 4]]]", "[7 [[:w 1 3] [:w 2 4]]]"],
+            ["write", "[8 [[:w 1 3]]]", "[8 [[:w 1 3]]]"],
+            ["read", "[8 [[:r 1 nil] [:r 2 nil]]]", "[8 [[:r 1 3] [:r 2 nil]]]"],
+            ["txn", "[7 [[:r 1 nil] [:r 2 nil]]]", &format!("[7 [[:r 1 3] [:r 2 {seen}]]]")],
+        ])
+    };
+    for options in ["", "--checker multi-register", "--workload txn-rw-register"] {
+        check_text(&history("4"), options).expect_code(0).expect_said(&["of each key"]);
+        check_text(&history("nil"), options).expect_code(1).expect_said(&["Key 7"]);
+    }
+}
+
+#[test]
+fn a_transaction_of_two_steps_is_not_a_pair() {
+    let write = ["txn", "[[:w 1 3] [:w 2 4]]", "[[:w 1 3] [:w 2 4]]"];
+    let read = ["txn", "[[:r 2 nil] [:r 1 nil]]", "[[:r 2 nil] [:r 1 3]]"];
+    let keyed = ["txn", "[7 [[:w 1 3]]]", "[7 [[:w 1 3]]]"];
+    for options in ["", "--checker multi-register"] {
+        check_text(&consecutive(&[write, read]), options).expect_code(1);
+        check_text(&consecutive(&[keyed, write]), options)
+            .expect_code(2)
+            .expect_said(&["Operation 2 is not a [key, transaction] pair"]);
+    }
+}
+
+#[test]
+fn a_field_named_key_does_not_split_transactions() {
+    let text = "{:process 0 :type :invoke :f :txn :key 1 :value [[:w 1 3]]}
+                {:process 0 :type :ok :f :txn :key 1 :value [[:w 1 3]]}
+                {:process 0 :type :invoke :f :txn :key 2 :value [[:r 1 nil]]}
+                {:process 0 :type :ok :f :txn :key 2 :value [[:r 1 nil]]}";
+    for options in ["", "--checker multi-register"] {
+        check_text(text, options).expect_code(1);
+    }
+}
+
+#[test]
+fn a_drain_selects_the_total_queue_even_after_many_operations() {
+    let mut operations = vec![["dequeue", "nil", "nil"]; 600];
+    operations.extend([["enqueue", "1", "1"], ["enqueue", "2", "2"]]);
+    for (drained, code) in [("[2 1]", 0), ("[2]", 1)] {
+        let text = consecutive(&operations) + &consecutive(&[["drain", "nil", drained]]);
+        check_text(&text, "").expect_code(code).expect_said(&["total-queue"]);
+    }
+}
+
+#[test]
+fn a_write_replaces_a_log() {
+    for (seen, code) in [("[2 3]", 0), ("[1 2 3]", 1)] {
+        let updates = [["append", "1", "1"], ["write", "2", "2"], ["append", "3", "3"]];
+        let text = consecutive(&updates) + &consecutive(&[["read", "nil", seen]]);
+        for options in ["", "--checker log"] {
+            check_text(&text, options).expect_code(code);
+        }
+    }
+}

@@ -118,8 +118,8 @@ impl Fit {
     }
 
     /// Adds the steps of a transaction, or of an operation on logs.
-    pub(super) fn observe_steps(&mut self, operation: &Operation) {
-        let steps = operation.value.as_sequence().into_iter().flatten();
+    pub(super) fn observe_steps(&mut self, operation: &Operation, steps: &Value) {
+        let steps = steps.as_sequence().into_iter().flatten();
         for step in steps.filter_map(Value::as_sequence) {
             match (step.first().and_then(Value::as_keyword), step) {
                 (Some("w" | "append"), [_, _, value]) => self.sent.add(value, operation.index),

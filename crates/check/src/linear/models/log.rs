@@ -11,8 +11,8 @@ use crate::linear::{Call, Effect, Model, Monitor, Unsuitable};
 use crate::wording::Json;
 
 /// An append-only log: `:append` adds its value at the end, and `:read` or `:get` returns the whole
-/// log, as a vector of the items or, if they are strings, as their concatenation. A `:put` replaces
-/// the log with one item.
+/// log, as a vector of the items or, if they are strings, as their concatenation. A `:put` or
+/// `:write` replaces the log with one item.
 ///
 /// ```
 /// use glomers_check::linear::{Linearizability, models::Log};
@@ -93,14 +93,14 @@ impl Model for Log {
     fn action(&self, call: &Call<'_>) -> Result<Option<LogAction>, Unsuitable> {
         let begin = call.begin();
         match (begin.f.as_str(), call) {
-            ("put", Call::Ok { .. } | Call::Unknown { .. }) => {
+            ("put" | "write", Call::Ok { .. } | Call::Unknown { .. }) => {
                 Ok(Some(LogAction::Put(begin.value.clone())))
             }
             ("append", Call::Ok { .. } | Call::Unknown { .. }) => {
                 Ok(Some(LogAction::Append(begin.value.clone())))
             }
             ("read" | "get", Call::Ok { end, .. }) => Ok(Some(LogAction::Read(end.value.clone()))),
-            ("append" | "put" | "read" | "get", _) => Ok(None),
+            ("append" | "put" | "write" | "read" | "get", _) => Ok(None),
             _ => Err(Unsuitable::function(begin, "a log supports append, put and read")),
         }
     }

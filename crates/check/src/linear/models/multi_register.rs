@@ -107,16 +107,19 @@ impl Model for MultiRegister {
             }
             _ => None,
         };
+        let transaction: Option<Vec<MicroOperation>> =
+            value.as_sequence().and_then(|items| items.iter().map(micro).collect());
+        let Some(transaction) = transaction else {
+            let expected = "a transaction is a vector of [:r key value] and [:w key value]";
+            return Err(Unsuitable::new(call.begin(), expected));
+        };
         if let Call::Ok { begin, end } = call
             && !answers(&begin.value, &end.value)
         {
             let reason = format!("its reply, {}, has different micro-operations", end.value);
             return Err(Unsuitable::new(begin, reason));
         }
-        let transaction: Option<Vec<MicroOperation>> =
-            value.as_sequence().and_then(|items| items.iter().map(micro).collect());
-        let expected = "a transaction is a vector of [:r key value] and [:w key value]";
-        transaction.map(Some).ok_or_else(|| Unsuitable::new(call.begin(), expected))
+        Ok(Some(transaction))
     }
 
     fn step(
