@@ -29,6 +29,12 @@
 //! }
 //! ```
 
+#[cfg(windows)]
+compile_error!(
+    "Glomers does not run on native Windows, so install it inside WSL 2 \
+     (https://learn.microsoft.com/windows/wsl/install)."
+);
+
 pub mod check;
 pub mod cli;
 pub mod course;

@@ -11,7 +11,6 @@ pub(crate) mod screen;
 mod steps;
 
 use std::io;
-use std::os::fd::AsFd;
 
 use anstyle::{AnsiColor, Style};
 use clap::ValueEnum;
@@ -25,6 +24,7 @@ use super::output;
 use crate::cli::error::OutputError;
 use crate::cli::exit::ExitStatus;
 use crate::execution::Report;
+use crate::platform::tty::Stream;
 use crate::store::summary::State;
 use crate::text::wrap;
 
@@ -138,7 +138,7 @@ pub(crate) fn print_regression(
 }
 
 /// The width at which text is wrapped. `None` for a file or a pipe, which gets whole lines.
-pub(crate) fn columns(stream: &impl AsFd) -> Option<usize> {
+pub(crate) fn columns(stream: &impl Stream) -> Option<usize> {
     output::columns(stream).map(|columns| columns.clamp(40, MAX_COLUMNS))
 }
 

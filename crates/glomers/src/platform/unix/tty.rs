@@ -2,7 +2,8 @@
 //! and the terminal's own progress indicator.
 
 use std::io::{self, IsTerminal, PipeReader, PipeWriter, Write};
-use std::os::fd::{AsFd, BorrowedFd};
+pub(crate) use std::os::fd::AsFd as Stream;
+use std::os::fd::BorrowedFd;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
@@ -19,7 +20,7 @@ static SAVED: Mutex<Option<Termios>> = Mutex::new(None);
 static SHOWS_PROGRESS: AtomicBool = AtomicBool::new(false);
 
 /// The width of the terminal behind this stream, in characters. `None` if it is not a terminal.
-pub(crate) fn columns(stream: &impl AsFd) -> Option<usize> {
+pub(crate) fn columns(stream: &impl Stream) -> Option<usize> {
     terminal_size::terminal_size_of(stream)
         .map(|(terminal_size::Width(columns), _)| usize::from(columns))
 }

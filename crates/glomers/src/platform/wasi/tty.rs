@@ -1,8 +1,9 @@
 //! Replaces `tty` on platforms without terminals, such as WebAssembly.
 
-use std::os::fd::AsFd;
+// Windows also compiles this module, and lacks `AsFd`. Its only error must be the one in `lib.rs`.
+pub(crate) use std::io::IsTerminal as Stream;
 
-pub(crate) fn columns(_: &impl AsFd) -> Option<usize> {
+pub(crate) fn columns(_: &impl Stream) -> Option<usize> {
     None
 }
 
