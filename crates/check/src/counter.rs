@@ -198,6 +198,7 @@ impl Counter {
                 let operations: Vec<u64> =
                     adds.map(|add| add.index).chain([read.at.index]).collect();
                 Finding::of(FindingKind::WrongRead, text.capitalized(), operations)
+                    .violated_by([read.at.index])
             },
         );
         findings

@@ -150,6 +150,7 @@ impl Wrong {
         let echoed = received.get("echo").unwrap_or(received);
         let mut text =
             text!("{} was asked to echo {}, but returned {}", node_of(*process), sent, echoed);
+        let violating = operations.clone();
         let mut operations = operations.clone();
         if let Some(owner) = *owner {
             operations.push(owner);
@@ -157,7 +158,7 @@ impl Wrong {
             text.push(Piece::Operation { operation: owner, text: "another request".to_owned() });
         }
         text.push_str(".");
-        Finding::of(FindingKind::WrongEcho, text.capitalized(), operations)
+        Finding::of(FindingKind::WrongEcho, text.capitalized(), operations).violated_by(violating)
     }
 
     fn into_value(self) -> Value {

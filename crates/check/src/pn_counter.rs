@@ -121,6 +121,7 @@ impl PnCounter {
         let text = text!("{} returned {}, {reason}.", name, &read.value);
         let adds = if read.value.as_int().is_some() { &self.acknowledged[..] } else { &[] };
         Finding::of(FindingKind::WrongRead, text.capitalized(), [adds, &[read.index]].concat())
+            .violated_by([read.index])
     }
 }
 

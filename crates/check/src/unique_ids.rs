@@ -135,7 +135,8 @@ impl UniqueIds {
                 let Duplicate { first, second, .. } = duplicate;
                 let [one, other] = [first, second].map(|by| node_of(Process::Client(by.client)));
                 let text = text!("Id {} was returned by {}, and again by {}.", *id, one, other);
-                Finding::of(FindingKind::Duplicated, text, [first.index, second.index]).about(id)
+                let both = [first.index, second.index];
+                Finding::of(FindingKind::Duplicated, text, both).violated_by(both).about(id)
             },
         );
         findings

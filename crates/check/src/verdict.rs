@@ -105,6 +105,11 @@ pub struct Finding {
     /// stands for both. For a violation, they are a witness: they are invalid on their own, and
     /// remain so whichever of the history's other operations are added.
     pub operations: Vec<u64>,
+    /// Those of the `operations` whose results are wrong. The others only prove that. There are
+    /// several if they contradict each other, and any of them may be the wrong one. If this is
+    /// empty, the last of the `operations` counts as the violating one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub violating: Vec<u64>,
     /// The values that the sentence is about, such as a lost element or a duplicated id.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub subjects: Vec<Subject>,
@@ -186,6 +191,7 @@ impl Finding {
             sentence: text.to_string(),
             pieces: if text.is_plain() { Text::default() } else { text },
             operations: operations.into(),
+            violating: Vec::new(),
             subjects: Vec::new(),
             node: None,
             limit: None,
@@ -229,6 +235,12 @@ impl Finding {
     /// piece.
     pub fn text(&self) -> Text {
         self.pieces.clone().or_plain(&self.sentence)
+    }
+
+    /// Marks the [violating](Self::violating) operations.
+    #[must_use]
+    pub(crate) fn violated_by(self, operations: impl Into<Vec<u64>>) -> Self {
+        Self { violating: operations.into(), ..self }
     }
 
     /// Adds a value to the subjects.

@@ -67,6 +67,8 @@ fn wording() {
         let verdict = run(checker, lines);
         report += &[checker, " is ", &verdict.validity.to_string(), "\n"].concat();
         for finding in verdict.findings {
+            let is_cited = |index| finding.operations.contains(index);
+            assert!(finding.violating.iter().all(is_cited), "{}", finding.sentence);
             assert!(!finding.sentence.contains("nil") && !finding.sentence.contains("[:"));
             report += &["  ", &finding.sentence, "\n"].concat();
         }

@@ -79,6 +79,8 @@ fn a_poll_without_messages_makes_only_upstream_forget_where_it_was() {
     assert_eq!(after_sends(Mode::Compat, &lines), "()");
     let verdict = judge(Mode::Strict, &[&SENT, &lines[..]].concat());
     insta::assert_snapshot!(verdict.findings[0].sentence, @r#"poll-skip: client 1's poll at 0.006 s returned value 3 at offset 2 of key "x" after the same client's value 1 at offset 0, skipping value 2."#);
+    let last_poll = (SENT.len() + lines.len()) as u64 - 1;
+    assert_eq!(verdict.findings[0].violating, [last_poll]);
     assert_eq!(
         verdict.findings.last().expect("a finding").sentence,
         "Maelstrom would call this valid."

@@ -74,6 +74,7 @@ pub(super) fn duplicates(evidence: &Evidence) -> Option<Anomaly> {
                     offsets[1].to_string(),
                     other
                 ),
+                violating: claims.operations.clone(),
                 operations: claims.operations,
                 subjects: vec![Subject::entry(&key, &value)],
                 value: Value::record([
@@ -114,6 +115,7 @@ pub(super) fn inconsistent_offsets(evidence: &Evidence) -> Option<Anomaly> {
                 &value(1),
                 &claims.sources[1]
             ),
+            violating: claims.operations.clone(),
             operations: claims.operations,
             subjects: values.iter().map(|value| Subject::entry(&key, value)).collect(),
             value: Value::record([
@@ -144,6 +146,7 @@ pub(super) fn aborted_reads(evidence: &Evidence) -> Option<Anomaly> {
                 &key
             ),
             operations: index.into_iter().chain([evidence.moment(reader).index]).collect(),
+            violating: vec![evidence.moment(reader).index],
             subjects: vec![Subject::entry(&key, &value)],
             value: Value::record([
                 ("key", key),
@@ -179,6 +182,7 @@ pub(super) fn precommitted_reads(evidence: &Evidence) -> Option<Anomaly> {
                 &key
             ),
             operations: vec![moment.index],
+            violating: vec![moment.index],
             subjects: vec![Subject::entry(&key, &value)],
             value: Value::record([
                 ("op", ledger.operation(id).to_tagged_value()),
@@ -230,6 +234,7 @@ pub(super) fn lost_writes(evidence: &Evidence) -> Option<Anomaly> {
             ),
             operations: evidence
                 .witness(vec![writer, poll], located(message).into_iter().chain(furthest)),
+            violating: vec![evidence.moment(poll).index],
             subjects: vec![Subject::entry(&key_value, &value)],
             value: Value::record([
                 ("key", key_value),
@@ -301,6 +306,7 @@ pub(super) fn unsent_reads(evidence: &Evidence) -> Option<Anomaly> {
                     &key
                 ),
                 operations: vec![moment.index],
+                violating: vec![moment.index],
                 subjects: vec![Subject::entry(&key, &value)],
                 value: Value::record([
                     ("key", key),

@@ -91,9 +91,11 @@ fn case(evidence: &Evidence, members: &[EntryId], name: &str, cycle: &Cycle) -> 
     let mut operations: Vec<Value> =
         ids.iter().map(|&id| evidence.ledger.operation(id).to_tagged_value()).collect();
     operations.extend(operations.first().cloned());
+    let indices: Vec<u64> = ids.iter().map(|&id| evidence.moment(id).index).collect();
     Case {
         text: text!("these operations form a dependency cycle: {}.", Text::join(reasons, "; ")),
-        operations: ids.iter().map(|&id| evidence.moment(id).index).collect(),
+        violating: indices.clone(),
+        operations: indices,
         subjects,
         value: Value::record([
             ("cycle", Value::Vector(operations)),

@@ -239,6 +239,7 @@ fn case(evidence: &Evidence, kind: &Kind, jump: &Jump) -> Case {
         value: Value::record(entries),
         text: sentence(evidence, kind, jump, (&key, &from_value, &to_value), &skipped),
         operations: witness(evidence, jump),
+        violating: vec![evidence.moment(later).index],
         // A skipped message explains more than its neighbors.
         subjects: skipped
             .first()

@@ -58,7 +58,8 @@ pub(super) fn unseen(evidence: &Evidence) -> Option<Anomaly> {
         );
         // The last poll is the evidence that the message is missing.
         let operations = [moment].into_iter().chain(last_poll).map(|moment| moment.index);
-        let finding = Finding::of(FindingKind::Unseen, text, operations.collect::<Vec<u64>>());
+        let finding = Finding::of(FindingKind::Unseen, text, operations.collect::<Vec<u64>>())
+            .violated_by(Vec::from_iter(last_poll.map(|poll| poll.index)));
         findings.push(finding.about_all([Subject::entry(&key, &value)]));
         findings
             .extend(more_remark(total - 1, ["value was never polled", "values were never polled"]));

@@ -166,6 +166,7 @@ fn violation(witness: &Witness<ActionText>, key: Option<&Value>) -> Finding {
     };
     let text = text!("{} is not linearizable: {}{}.", object(key), narrated(last), reason);
     Finding::of(FindingKind::NotLinearizable, text.capitalized(), witness.indices())
+        .violated_by([last.span.begin_index])
 }
 
 /// The whole witness in words, unless the finding already mentions all of it.

@@ -183,13 +183,16 @@ impl<'a> Summary<'a> {
                 &judged.value,
                 read.dated("read")
             );
-            Finding::of(FindingKind::Duplicated, text, [read.index]).about(&judged.value)
+            Finding::of(FindingKind::Duplicated, text, [read.index])
+                .violated_by([read.index])
+                .about(&judged.value)
         });
         let more = ["value was read but not added", "values were read but not added"];
         report_first(&mut findings, &self.unexpected, more, |(value, read, add)| {
             let reason = if add.is_some() { "its add failed" } else { "no client had added it" };
             let text = text!("Value {} appears in {}, but {reason}.", *value, read.dated("read"));
             Finding::of(FindingKind::Unexpected, text, [add.as_slice(), &[read.index]].concat())
+                .violated_by([read.index])
                 .about(value)
         });
         if self.set.mode == Mode::Strict {
@@ -283,6 +286,7 @@ fn missing_finding(kind: FindingKind, judged: &Judged<'_>) -> Finding {
     let text = text!("Value {} {}, but is missing from {}.", value, evidence, read);
     let add = known.read.as_ref().map(|_| element.add_index);
     Finding::of(kind, text, [add.as_slice(), &[known.moment.index, absent.index]].concat())
+        .violated_by([absent.index])
         .about(value)
 }
 

@@ -56,14 +56,21 @@ pub(super) fn report<V: InferredOrder>(
         };
         let text = sentence(history.transactions, level, &cycle, &readers);
         let operations = cycle.iter().chain(&readers);
-        let operations = operations.map(|&id| history.transactions.span(id).index).collect();
+        let operations: Vec<u64> =
+            operations.map(|&id| history.transactions.span(id).index).collect();
         if cycle.len() == 1 {
             cycle.extend(readers);
         }
         let members = cycle.iter().chain(cycle.first());
         let members = members.map(|&id| history.transactions.operation_value(id)).collect();
         let value = Value::record([("cycle", Value::Vector(members))]);
-        report.add(anomaly, || Case { value, text, operations, subjects: Vec::new() });
+        report.add(anomaly, || Case {
+            value,
+            text,
+            violating: operations.clone(),
+            operations,
+            subjects: Vec::new(),
+        });
     }
     is_decided
 }

@@ -35,6 +35,10 @@ pub(crate) fn case<V: InferredOrder>(history: &Judged<'_, V>, cycle: &Cycle) -> 
     }
     let members = || cycle.steps.iter().map(|step| step.0);
     let indices: Vec<u64> = members().map(|member| transactions.span(member).index).collect();
+    // An anti-dependency is a read that missed a write.
+    let missing_reads = pairs.iter().filter(|(.., relation)| *relation == Relation::ReadWrite);
+    let violating: Vec<u64> =
+        missing_reads.map(|(reader, ..)| transactions.span(*reader).index).collect();
     let mut sorted = indices.clone();
     sorted.sort_unstable();
     let mut operations: Vec<Value> =
@@ -51,6 +55,7 @@ pub(crate) fn case<V: InferredOrder>(history: &Judged<'_, V>, cycle: &Cycle) -> 
             wording::transactions(&sorted),
             Text::join(reasons, "; ")
         ),
+        violating: if violating.is_empty() { indices.clone() } else { violating },
         operations: indices,
         subjects,
     }

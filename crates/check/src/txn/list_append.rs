@@ -336,6 +336,7 @@ impl TransactionChecker<Lists> {
                     &values
                 ),
                 operations: [one, other].into_iter().chain(reader).collect(),
+                violating: vec![other],
                 subjects: Vec::new(),
                 value: Value::record([
                     ("key", key),

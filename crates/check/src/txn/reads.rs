@@ -80,7 +80,7 @@ impl<D: DataType> Transactions<D> {
         let text = text!("{} read {} from key {}, {}.", transaction(index), seen, key, fault);
         let first = [("op", self.operation_value(reader)), ("mop", mop)];
         let value = Value::record(first.into_iter().chain(entries));
-        Case { text, operations: vec![index], subjects: Vec::new(), value }
+        Case { text, operations: vec![index], violating: vec![index], subjects: Vec::new(), value }
     }
 
     /// Reports a read that contradicts the transaction's own earlier steps.
@@ -110,6 +110,7 @@ impl<D: DataType> Transactions<D> {
                     &mismatch.found
                 ),
                 operations: vec![span.invoked_index, span.index],
+                violating: vec![span.index],
                 subjects: Vec::new(),
                 value: Value::record([
                     ("op", self.operation_value(mismatch.transaction)),

@@ -24,6 +24,8 @@ pub(crate) struct Case {
     pub(crate) text: Text,
     /// The indices of the operations that the sentence is about.
     pub(crate) operations: Vec<u64>,
+    /// See [`Finding::violating`].
+    pub(crate) violating: Vec<u64>,
     /// The written values that the sentence is about, with their keys.
     pub(crate) subjects: Vec<Subject>,
 }
@@ -53,7 +55,9 @@ impl Cases {
     pub(crate) fn findings(&self, anomaly: &str) -> Vec<Finding> {
         let finding = |case: &Case| {
             let text = text!("{}{}", anomaly_label(anomaly), &case.text);
-            Finding::of(anomaly, text, case.operations.clone()).about_all(case.subjects.clone())
+            Finding::of(anomaly, text, case.operations.clone())
+                .violated_by(case.violating.clone())
+                .about_all(case.subjects.clone())
         };
         let mut findings: Vec<Finding> =
             self.shown.iter().take(FINDING_LIMIT).map(finding).collect();

@@ -47,6 +47,7 @@ impl Cycles {
                 value: Value::Bool(true),
                 text: "no transaction depends on another, so isolation was not tested.".into(),
                 operations: Vec::new(),
+                violating: Vec::new(),
                 subjects: Vec::new(),
             });
         }

@@ -61,6 +61,7 @@ impl<R: Copy + Ord> Updates<R> {
                 let operations: Vec<u64> =
                     members().map(|member| transactions.span(member).index).collect();
                 Case {
+                    violating: operations.clone(),
                     subjects: vec![Subject::entry(&name, &value)],
                     text: text!(
                         "{} each read {} from key {} and then wrote to that key.",

@@ -106,7 +106,7 @@ impl TransactionChecker<Lists> {
                     Some(transactions.span(reader).index)
                 };
                 let readers = [one, other].map(reader);
-                let operations = readers.into_iter().flatten().collect();
+                let operations: Vec<u64> = readers.into_iter().flatten().collect();
                 let [first, second] = readers.map(|index| {
                     index.map_or_else(|| "a transaction".into(), wording::transaction)
                 });
@@ -128,6 +128,7 @@ impl TransactionChecker<Lists> {
                         second,
                         &other
                     ),
+                    violating: operations.clone(),
                     operations,
                     value: Value::record([
                         ("key", key),
@@ -195,6 +196,7 @@ impl TransactionChecker<Lists> {
                         .into_iter()
                         .chain(reader.filter(|&reader| reader != index))
                         .collect(),
+                    violating: Vec::from_iter(reader),
                     subjects: [&one, &other].map(|value| Subject::entry(&key, value)).into(),
                     value: Value::record([
                         ("op", transactions.operation_value(transaction)),

@@ -264,6 +264,7 @@ impl Versions {
                 &key,
                 self.sources.join(", ")
             ),
+            violating: operations.clone(),
             operations,
             subjects: values
                 .as_sequence()

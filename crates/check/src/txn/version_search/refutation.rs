@@ -41,14 +41,17 @@ pub(super) fn case<V: InferredOrder>(
     });
     let Some(mut all) = explained.next() else { unreachable!("a contradiction has a reason") };
     let (mut texts, mut others) = (vec![all.text], Vec::new());
-    for Case { value, text, operations, subjects } in explained {
+    for Case { value, text, operations, violating, subjects } in explained {
         texts.push(text.capitalized());
         others.push(value);
         all.operations.extend(operations);
+        all.violating.extend(violating);
         all.subjects.extend(subjects);
     }
     all.operations.sort_unstable();
     all.operations.dedup();
+    all.violating.sort_unstable();
+    all.violating.dedup();
     let others_count = conflicts.len().saturating_sub(EXPLAINED_LIMIT);
     let more = ["conflict rules out the other orders", "conflicts rule out the other orders"];
     texts.extend(more_remark(others_count, more).map(|remark| remark.text()));

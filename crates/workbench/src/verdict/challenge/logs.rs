@@ -75,8 +75,11 @@ impl Requirement for Logs {
                         json(&send.value),
                         json(key)
                     );
-                    Finding::new(sentence, [send.operation, poll])
-                        .about_all([Subject::entry(key, &send.value)])
+                    Finding {
+                        violating: vec![poll],
+                        ..Finding::new(sentence, [send.operation, poll])
+                    }
+                    .about_all([Subject::entry(key, &send.value)])
                 });
             }
         }

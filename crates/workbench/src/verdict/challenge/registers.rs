@@ -102,7 +102,7 @@ impl Registers {
                         json(&read.value),
                         winner.node
                     );
-                    citing(sentence, [winner, loser, read, other_read]).about_all([
+                    citing(sentence, [winner, loser], &[read, other_read]).about_all([
                         Subject::entry(other_key, &other_read.value),
                         Subject::entry(key, &read.value),
                     ])
@@ -124,7 +124,7 @@ impl Register {
                         json(key),
                         json(&read.value)
                     );
-                    citing(sentence, [read, write]).about_all([Subject::entry(key, &read.value)])
+                    citing(sentence, [write], &[read]).about_all([Subject::entry(key, &read.value)])
                 });
             } else if let Some(missed) = self.missed_by(read, is_due) {
                 problems.add(FindingKind::Stale, key, || self.explain(key, "read", read, missed));
@@ -162,7 +162,7 @@ impl Register {
                 returned(other)
             );
             let reads = [first, other];
-            citing(sentence, reads.iter().filter_map(|read| self.source(read)).chain(reads))
+            citing(sentence, reads.iter().filter_map(|read| self.source(read)), &reads)
                 .about_all(reads.map(|read| Subject::entry(key, &read.value)))
         });
     }
@@ -209,7 +209,7 @@ impl Register {
             json(key),
             json(&read.value)
         );
-        citing(sentence, source.into_iter().chain([missed, read]))
+        citing(sentence, source.into_iter().chain([missed]), &[read])
             .about_all([Subject::entry(key, &missed.value)])
     }
 }
@@ -222,6 +222,14 @@ impl Access {
     }
 }
 
-fn citing<'a>(sentence: String, accesses: impl IntoIterator<Item = &'a Access>) -> Finding {
-    Finding::new(sentence, Vec::from_iter(accesses.into_iter().map(|access| access.completed)))
+/// A finding about wrong reads, with the writes that prove it.
+fn citing<'a>(
+    sentence: String,
+    writes: impl IntoIterator<Item = &'a Access>,
+    reads: &[&Access],
+) -> Finding {
+    let violating = Vec::from_iter(reads.iter().map(|read| read.completed));
+    let mut operations = Vec::from_iter(writes.into_iter().map(|write| write.completed));
+    operations.extend(&violating);
+    Finding { violating, ..Finding::new(sentence, operations) }
 }
