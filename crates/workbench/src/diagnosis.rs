@@ -58,13 +58,23 @@ pub use self::values::ClientValue;
 /// The trail of a finding: its cause if there is evidence for one, and the steps that led to it.
 /// `None` if the journal has nothing about the finding. Reads the journal up to three times.
 pub fn trail_of_finding<R: IntoIterator<Item = Record>>(
+    journal: impl FnMut() -> R,
+    finding: &Finding,
+) -> Option<Trail> {
+    trail_of(journal, finding, false)
+}
+
+/// Like [`trail_of_finding`]. If the run `is_shrunk`, the trail has all of its faults.
+pub(crate) fn trail_of<R: IntoIterator<Item = Record>>(
     mut journal: impl FnMut() -> R,
     finding: &Finding,
+    is_shrunk: bool,
 ) -> Option<Trail> {
     if !has_trail(finding) {
         return None;
     }
     let mut question = Question::of_finding(finding);
+    question.is_shrunk = is_shrunk;
     if let Some(Limit::Latency(quantile)) = question.limit {
         question.choose_by_latency(&mut journal().into_iter(), quantile);
     }
@@ -115,27 +125,40 @@ fn diagnose(records: &mut dyn Iterator<Item = Record>, question: &Question) -> T
         }
         _ => Story::new(&case),
     };
-    let cause = evidence.first().filter(|first| first.is_cause);
+    let cause = evidence.first().filter(|first| first.can_lead());
     let cause = cause.map(|cause| cause.steps.clone()).unwrap_or_default();
     let scope = Scope::new(&case, &cause);
     let has_events = !story.steps.is_empty() || !cause.is_empty();
     let mut losses = Losses::default();
     if has_events || question.kind.is_some() {
-        let faults = faults::touching(&run, &scope.nodes, &scope.period);
+        let faults = match question.is_shrunk {
+            true => faults::all(&run),
+            false => faults::touching(&run, &scope.nodes, &scope.period),
+        };
         for found in &mut evidence {
             found.steps.retain(|step| !faults.iter().any(|fault| fault.includes(step)));
         }
         story.steps.retain(|step| !faults.iter().any(|fault| fault.delays(step)));
         let kills = faults.iter().flat_map(faults::Disruption::kills);
         losses = Losses::new(&scope.nodes, kills.map(|kill| (kill.node.clone(), kill.at)));
-        story.faults = faults::steps(&run, faults, &scope.period, &cause);
+        story.faults = faults::steps(&run, faults, &scope.period, &cause, question.is_shrunk);
     }
     story.states = question.kind.and_then(|_| story::states::describe(&run, &scope));
-    let suspect = evidence.iter().find_map(|found| found.suspect.clone());
+    let suspect = match evidence.first().filter(|first| first.is_cause) {
+        Some(cause) => cause.suspect.clone(),
+        None => {
+            let of_facts = || evidence.iter().find_map(|found| found.suspect.clone());
+            let suspect = experiment::suspect(&case).or_else(of_facts);
+            // Without a cause, no other step may show that a message was dropped.
+            let dropped = suspect.iter().flat_map(|it| run.sent_in(it.sequence..it.sequence + 1));
+            story.steps.splice(..0, run.show(&Vec::from_iter(dropped)));
+            suspect
+        }
+    };
     let trail = Trail::new(case.subject(), evidence, story)
         .with_losses(losses)
         .with_stack_finder(execution::StackFinder::new(&case))
-        .or_suspect(|| experiment::suspect(&case).or(suspect));
+        .with_suspect(suspect);
     if run.is_opaque() { trail.of_servers(Excerpt::new(&case, &scope)) } else { trail }
 }
 

@@ -12,7 +12,7 @@
 mod amendment;
 mod analysis;
 mod challenge;
-mod conclusion;
+pub(crate) mod conclusion;
 pub(crate) mod decision;
 pub(crate) mod effects;
 mod expectations;

@@ -50,6 +50,11 @@ pub fn is_central(step: &Step) -> bool {
     step.is_essential() || step.importance() == Importance::Cause
 }
 
+/// Whether a trail has a cause or a default explanation. Its key steps are then more than context.
+pub fn is_explained(trail: &Trail) -> bool {
+    trail.cause().is_some() || trail.details.has_lead
+}
+
 /// Whether a stored trail has steps that its run may no longer yield: the names of requests need
 /// the captured traffic, and source lines need the project as it was.
 pub fn is_complete(trail: &Trail) -> bool {

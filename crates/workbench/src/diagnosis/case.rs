@@ -39,6 +39,9 @@ pub(super) struct Case<'a> {
     pub(super) calls: Vec<&'a Call>,
     /// The requests of `calls`.
     pub(super) requests: Vec<&'a Transfer>,
+    /// The requests of the violating operations. The other operations only prove the violation, so
+    /// their results need no explanation.
+    pub(super) violating: Vec<&'a Transfer>,
     /// The requests that wrote `values`, with the index of the value.
     pub(super) writes: Vec<(usize, &'a Transfer)>,
     /// In a history that is not linearizable, the value that the offending operation observed.
@@ -61,11 +64,17 @@ impl<'a> Case<'a> {
             let later = &run.calls[last_result.map_or(0, |index| index + 1)..];
             calls.extend(later.iter().find(|call| call.has_request()));
         }
+        let is_violating = |call: &&&Call| {
+            question.is_violating(call.invocation.index)
+                || call.completion.as_ref().is_some_and(|(_, end)| question.is_violating(end.index))
+        };
+        let violating = calls.iter().filter(is_violating).flat_map(|call| run.requests_of(call));
         let mut case = Self {
             run,
             question,
             values: question.values.iter().take(MAX_VALUES).cloned().collect(),
             requests: calls.iter().flat_map(|call| run.requests_of(call)).collect(),
+            violating: violating.collect(),
             calls,
             writes: Vec::new(),
             observed: None,
@@ -98,15 +107,14 @@ impl<'a> Case<'a> {
         self.store.get_or_init(|| Store::new(self.run))
     }
 
-    /// The request that reveals the failure: in most findings, the last one to get a result.
+    /// The request that reveals the failure: the last violating one to get a result.
     pub(super) fn last_request(&self) -> Option<&'a Transfer> {
-        let named = self.question.operations.last().filter(|_| self.question.is_about_register());
         let completed = |request: &&Transfer| {
-            let call = self.run.call_of(request)?;
-            let (at, end) = call.completion.as_ref()?;
-            Some((named == Some(&end.index), end.kind != OperationKind::Info, *at))
+            let (at, end) = self.run.call_of(request)?.completion.as_ref()?;
+            Some((end.kind != OperationKind::Info, *at))
         };
-        self.requests.iter().copied().max_by_key(completed)
+        let requests = if self.violating.is_empty() { &self.requests } else { &self.violating };
+        requests.iter().copied().max_by_key(completed)
     }
 
     /// The requests of the case's operations, and those that wrote its values.

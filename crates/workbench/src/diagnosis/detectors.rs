@@ -3,16 +3,18 @@
 //! A detector's sentence must be true of the run whatever the nodes' messages mean, or rest on a
 //! proven [`Flow`](super::flow::Flow). It may call its evidence the cause only if the evidence
 //! involves the case's operations or values. A node handles requests concurrently, so an access to
-//! a service belongs to an operation only if their data agree. A hint needs a sign of the mistake
-//! in this run.
+//! a service belongs to an operation only if the run shows that. A hint needs a sign of the mistake
+//! in this run, and suggests no option, because no replay has tested one.
 
 mod counters;
 mod crashes;
 mod delivery;
 mod elections;
 mod handlers;
+mod last_writes;
 mod latency;
 mod missed_writes;
+mod overwrite;
 mod replies;
 mod results;
 mod servers;
@@ -47,14 +49,14 @@ const DETECTORS: &[&[Detector]] = &[
     &[
         services::split_cas,
         services::ignored_cas,
-        services::blind_write,
+        last_writes::blind_write,
         services::retried_write,
         services::skipped_offset,
         counters::unbalanced_writes,
-        services::stale_seq_kv,
         counters::cached_read,
         counters::overtaken_reply,
     ],
+    &[last_writes::describe],
     &[delivery::forwarded_twice, delivery::received_twice, counters::counted_twice],
     &[counters::merged_by_maximum],
     &[delivery::reordered],
@@ -74,15 +76,8 @@ const DETECTORS: &[&[Detector]] = &[
     ],
     &[results::duplicate_id],
     &[updates::concurrent_updates, updates::interleaved_writes],
-    &[
-        replies::misaddressed,
-        replies::not_relayed,
-        waits::blocked_by_drop,
-        handlers::peer_never_replies,
-        replies::no_reply,
-    ],
+    &[replies::misaddressed, replies::not_relayed, waits::blocked_by_drop, replies::no_reply],
     &[waits::deadlock, waits::no_recovery],
-    &[waits::only_late_message],
     &[counters::totals],
     &[results::not_found],
 ];
@@ -101,20 +96,21 @@ const OF_OPAQUE: &[&[Detector]] = &[
 /// The detectors that need only the beginning of a run.
 const OF_PREFIX: &[Detector] = &[traffic::message_loop, traffic::shares, latency::slow_path];
 
-/// All evidence about a case. The cause, if there is one, comes first.
+/// All evidence about a case. The cause comes first, or else the default explanation.
 pub(super) fn run(case: &Case<'_>) -> Vec<Evidence> {
     // A claim that something never happened needs the whole journal.
     let groups = match (case.run.truncated_at, case.run.is_opaque()) {
         _ if case.question.is_about_test() => &[],
         (None, false) => DETECTORS,
         (None, true) => OF_OPAQUE,
-        (Some(_), false) => &[OF_PREFIX],
+        (Some(_), false) => &[OF_PREFIX, &[replies::no_reply]],
         (Some(_), true) => &[],
     };
     let first = |group: &&[Detector]| group.iter().find_map(|detector| detector(case));
     let mut evidence: Vec<Evidence> = groups.iter().filter_map(first).collect();
-    if let Some(cause) = evidence.iter().position(|found| found.is_cause) {
-        evidence[..=cause].rotate_right(1);
+    let cause = evidence.iter().position(|found| found.is_cause);
+    if let Some(lead) = cause.or_else(|| evidence.iter().position(Evidence::can_lead)) {
+        evidence[..=lead].rotate_right(1);
     }
     if let Some(messages) = case.run.truncated_at {
         let messages = grouped(messages as u64);

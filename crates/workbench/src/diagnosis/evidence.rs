@@ -27,9 +27,9 @@ pub enum EvidenceKind {
     ReplyNotRelayed,
     /// A request failed after the network dropped one of its node's messages.
     BlockedByDrop,
-    /// No node ever replied to a type of request.
+    /// No node ever replied to a type of request. Only earlier versions report it.
     PeerNeverReplies,
-    /// A client received no reply in time.
+    /// A client received no reply in time, and what the node sent meanwhile.
     NoReply,
     /// What the nodes did after the last fault.
     NoRecovery,
@@ -43,7 +43,7 @@ pub enum EvidenceKind {
     SplitCas,
     /// A node retried a write that had already taken effect.
     RetriedWrite,
-    /// `seq-kv` returned a stale value.
+    /// `seq-kv` or `lww-kv` returned a stale value.
     StaleSeqKv,
     /// A node read a counter from memory while the services had the right sum.
     CachedRead,
@@ -67,7 +67,7 @@ pub enum EvidenceKind {
     ExclusivePoll,
     /// Where and when an id was generated twice.
     DuplicateId,
-    /// A node handled two updates of a key concurrently.
+    /// A node received an update of a key before it had replied to another one.
     ConcurrentUpdates,
     /// A crash lost data that a node had.
     LostInCrash,
@@ -109,6 +109,8 @@ pub enum EvidenceKind {
     Deadlock,
     /// A service applied the writes of two transactions in opposite orders for two keys.
     InterleavedWrites,
+    /// The keys that a node read from the services during a request, and their last writes.
+    LastWrites,
 }
 
 /// A statement about the nodes' messages on which a trail relies. Periods are ranges of sequence
@@ -197,6 +199,12 @@ impl Evidence {
 
     pub(super) fn fact(kind: EvidenceKind, sentence: Text) -> Self {
         Self::cause(kind, sentence).only_if(false)
+    }
+
+    /// Whether it can open a report: it is a cause, or the default in the absence of one.
+    pub(super) fn can_lead(&self) -> bool {
+        use EvidenceKind::{LastWrites, NoReply, StaleSeqKv};
+        self.is_cause || matches!(self.kind, LastWrites | NoReply | StaleSeqKv)
     }
 
     /// Demotes a cause to a fact unless the condition holds.

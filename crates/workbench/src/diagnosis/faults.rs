@@ -16,6 +16,8 @@ use crate::trace::{HostEvent, Position};
 const DESCRIPTION_CHARS: usize = 600;
 /// How many faults precede the steps of a cause when a report is short of room.
 const KEY_FAULTS: usize = 2;
+/// The same for a shrunk run, whose failure needs each of its faults.
+const KEY_FAULTS_OF_SHRUNK: usize = 4;
 
 /// A fault of any kind, from its start to its end.
 pub(super) struct Disruption<'a> {
@@ -38,11 +40,17 @@ pub(super) fn touching<'a>(
     nodes: &[&NodeId],
     period: &Range<u64>,
 ) -> Vec<Disruption<'a>> {
-    let mut faults = kills_and_pauses(run);
-    faults.extend(run.faults.iter().map(|fault| Disruption::of_rule(run, fault)));
+    let mut faults = all(run);
     faults.retain(|fault| {
         fault.overlaps(period) && nodes.iter().any(|node| fault.touches(run, node))
     });
+    faults
+}
+
+/// All faults of a run, in order of their starts.
+pub(super) fn all(run: &Recording) -> Vec<Disruption<'_>> {
+    let mut faults = kills_and_pauses(run);
+    faults.extend(run.faults.iter().map(|fault| Disruption::of_rule(run, fault)));
     faults.compact_sort_by_key(|fault| fault.began);
     faults
 }
@@ -78,17 +86,19 @@ pub(super) fn steps(
     mut faults: Vec<Disruption<'_>>,
     period: &Range<u64>,
     cause: &[Step],
+    is_shrunk: bool,
 ) -> Vec<Step> {
     faults.compact_sort_by_key(|fault| {
         let is_cited = cause.iter().any(|step| fault.explains(step));
         let is_total = fault.rule().is_none_or(Fault::is_partition);
         std::cmp::Reverse((is_cited, is_total, fault.began))
     });
+    let key_faults = if is_shrunk { KEY_FAULTS_OF_SHRUNK } else { KEY_FAULTS };
     let mut steps = Vec::new();
     for (rank, fault) in faults.iter().enumerate() {
-        let importance = if rank < KEY_FAULTS { Importance::Key } else { Importance::Normal };
+        let importance = if rank < key_faults { Importance::Key } else { Importance::Normal };
         let (start, end) =
-            fault.steps(run, |end| rank < KEY_FAULTS && period.contains(&end.sequence));
+            fault.steps(run, |end| rank < key_faults && period.contains(&end.sequence));
         steps.push(start.of(importance));
         steps.extend(end.map(|end| end.of(Importance::Minor)));
     }

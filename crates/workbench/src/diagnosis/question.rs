@@ -32,12 +32,16 @@ pub(super) struct Question {
     pub(super) searches: Vec<CarriedValue>,
     /// History indices of invocations or completions.
     pub(super) operations: Vec<u64>,
+    /// Those of `operations` whose results are to be explained.
+    violating: Vec<u64>,
     /// The indices of the invocations of `operations`.
     invocations: Vec<u64>,
     pub(super) node: Option<NodeId>,
     pub(super) limit: Option<Limit>,
     /// The finding's sentence. For a node that exited, it quotes the node's last output.
     pub(super) sentence: String,
+    /// Whether the run has been shrunk, so that the failure needs each of its faults.
+    pub(super) is_shrunk: bool,
 }
 
 /// A missed limit that the journal can explain.
@@ -74,10 +78,15 @@ impl Question {
                 true => Vec::from_iter(finding.operations.last().copied()),
                 false => finding.operations.clone(),
             },
+            violating: match finding.violating.is_empty() {
+                true => Vec::from_iter(finding.operations.last().copied()),
+                false => finding.violating.clone(),
+            },
             invocations: Vec::new(),
             node: finding.node.as_deref().map(NodeId::from),
             sentence: finding.sentence.clone(),
             limit: finding.limit.as_deref().and_then(Limit::parse),
+            is_shrunk: false,
         }
     }
 
@@ -90,7 +99,7 @@ impl Question {
     }
 
     pub(super) fn of_operation(index: u64) -> Self {
-        Self { operations: vec![index], ..Self::default() }
+        Self { operations: vec![index], violating: vec![index], ..Self::default() }
     }
 
     /// Asks about the operation whose latency is at a quantile.
@@ -127,6 +136,11 @@ impl Question {
 
     pub(super) fn is_about(&self, invocation: &Operation) -> bool {
         self.invocations.contains(&invocation.index)
+    }
+
+    /// Whether a history index is that of a violating operation.
+    pub(super) fn is_violating(&self, index: u64) -> bool {
+        self.violating.contains(&index)
     }
 
     pub(super) fn may_be_in(&self, body: &str) -> bool {

@@ -153,6 +153,11 @@ impl Recording {
         transfer.call.map(|index| &self.calls[index])
     }
 
+    /// Whether a client's request is one of the final reads of a test.
+    pub(super) fn is_final(&self, request: &Transfer) -> bool {
+        self.call_of(request).is_some_and(|call| call.invocation.get("final?").is_some())
+    }
+
     /// `operation 5`, for a client's request.
     pub(super) fn operation(&self, request: &Transfer) -> Piece {
         self.call_of(request).map_or_else(|| Piece::Text("the request".into()), Call::name)

@@ -57,7 +57,8 @@ pub(super) enum Importance {
     #[default]
     Normal,
     Key,
-    /// A request that a fault has met, or that was repeated or omitted because of it.
+    /// A request that a fault has met, or that was repeated or omitted because of it. Also the two
+    /// writes of a lost update.
     Cause,
     /// An operation or a report that proves the finding.
     Witness,

@@ -1,5 +1,5 @@
-//! The contents of `lin-kv` and `seq-kv`, reconstructed from their requests and replies. Both apply
-//! the changes to a key in the order of their replies.
+//! The contents of the key-value services, reconstructed from their requests and replies. `lin-kv`
+//! and `seq-kv` apply the changes to a key in the order of their replies. `lww-kv` may not.
 
 use std::hash::BuildHasher;
 
@@ -10,8 +10,10 @@ use serde_json::Value as Json;
 use super::recording::{Recording, Transfer};
 use super::values::{self, ClientValue, plain};
 
-const SEQ_KV: &str = "seq-kv";
-const SERVICES: [&str; 2] = ["lin-kv", SEQ_KV];
+const LIN_KV: &str = "lin-kv";
+pub(super) const SEQ_KV: &str = "seq-kv";
+const LWW_KV: &str = "lww-kv";
+const SERVICES: [&str; 3] = [LIN_KV, SEQ_KV, LWW_KV];
 
 /// The answered requests to the services.
 #[derive(Default)]
@@ -81,6 +83,21 @@ impl<'a> Store<'a> {
         access.previous.map(|index| &self.accesses[index])
     }
 
+    /// The changes to the same key before an access, the latest first.
+    pub(super) fn changes_before<'b>(
+        &'b self,
+        access: &Access<'a>,
+    ) -> impl Iterator<Item = &'b Access<'a>> + use<'a, 'b> {
+        std::iter::successors(self.previous(access), |change| self.previous(change))
+    }
+
+    /// Whether a read returned a state of its key from before a change.
+    pub(super) fn predates(&self, read: &Access<'a>, change: &Access<'a>) -> bool {
+        let mut since =
+            self.changes_before(read).take_while(|it| it.reply.index >= change.reply.index);
+        since.all(|it| it.hash != read.hash)
+    }
+
     pub(super) fn is_data(&self, access: &Access<'a>) -> bool {
         self.data_keys.contains(&access.key)
     }
@@ -99,11 +116,11 @@ impl<'a> Store<'a> {
         })
     }
 
-    /// The change that a read from `seq-kv` missed, if the read was stale.
+    /// The change that a read missed, if the read was stale.
     pub(super) fn missed_by(&self, read: &Access<'a>) -> Option<&Access<'a>> {
         let latest = self.previous(read).filter(|latest| !latest.is_ambiguous)?;
         let is_stale = read.effect == Effect::Read && read.hash != latest.hash;
-        (is_stale && read.reply.src == SEQ_KV).then_some(latest)
+        (is_stale && read.reply.src != LIN_KV).then_some(latest)
     }
 
     /// The net change to the numbers under data keys before a moment, by one node or by all. `None`
@@ -111,7 +128,8 @@ impl<'a> Store<'a> {
     pub(super) fn sum(&self, node: Option<&NodeId>, before: u64) -> Option<i128> {
         let mut sum = None;
         let accesses = self.accesses.iter().take_while(|access| access.reply.sequence() < before);
-        for change in accesses.filter(|access| access.is_change() && self.is_data(access)) {
+        let changes = accesses.filter(|access| access.is_change() && access.is_ordered());
+        for change in changes.filter(|change| self.is_data(change)) {
             let old = self.previous(change).map_or(Some(0), |previous| previous.number)?;
             let is_counted = node.is_none_or(|node| node == change.node());
             *sum.get_or_insert(0) += (change.number? - old) * i128::from(is_counted);
@@ -157,6 +175,11 @@ impl<'a> Access<'a> {
 
     pub(super) fn is_change(&self) -> bool {
         matches!(self.effect, Effect::Write | Effect::Cas)
+    }
+
+    /// Whether its service applies changes in the order of its replies.
+    pub(super) fn is_ordered(&self) -> bool {
+        self.reply.src != LWW_KV
     }
 
     /// The value that was read or written, or that a failed `cas` tried to write.

@@ -46,11 +46,11 @@ impl Story {
         for call in &case.calls {
             story.add_call(case, call);
         }
-        for index in 0..case.values.len() {
-            story.add_value(case, index);
-        }
         if let (Some(gap), [search]) = (case.gaps.first(), &case.question.searches[..]) {
             story.add_mention(case, gap, search);
+        }
+        for index in 0..case.values.len() {
+            story.add_value(case, index);
         }
         if let Some(violation) = case.question.assertion().and(case.error()) {
             story.steps.extend(assertion::steps(case.run, violation));

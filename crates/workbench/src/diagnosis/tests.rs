@@ -4,6 +4,7 @@ mod counters;
 mod elections;
 mod executions;
 mod faults;
+mod last_writes;
 mod replies;
 mod servers;
 mod services;

@@ -69,6 +69,9 @@ pub struct Details {
     evidence: Vec<EvidenceKind>,
     #[serde(skip)]
     claims: Vec<Claim>,
+    /// Whether a cause or a default explanation has chosen the key steps.
+    #[serde(skip)]
+    pub(super) has_lead: bool,
     #[serde(skip)]
     suspect: Option<Suspect>,
     #[serde(skip)]
@@ -96,7 +99,10 @@ impl Trail {
                 experiment: None,
                 evidence: Vec::new(),
                 claims: story.claims,
-                suspect: cause.and_then(|cause| cause.suspect.clone()),
+                has_lead: evidence
+                    .first()
+                    .is_some_and(|first| first.can_lead() && !first.steps.is_empty()),
+                suspect: None,
                 excerpt: None,
                 losses: Losses::default(),
                 stack_finder: None,
@@ -104,7 +110,7 @@ impl Trail {
         };
         for (index, found) in evidence.into_iter().enumerate() {
             let importance =
-                if index == 0 && found.is_cause { Importance::Key } else { Importance::Normal };
+                if index == 0 && found.can_lead() { Importance::Key } else { Importance::Normal };
             let raise = |step: Step| {
                 let importance = importance.max(step.importance());
                 step.of(importance)
@@ -136,11 +142,9 @@ impl Trail {
         self
     }
 
-    /// Proposes a message for the experiment, if no cause is known.
-    pub(super) fn or_suspect(mut self, find: impl FnOnce() -> Option<Suspect>) -> Self {
-        if self.cause().is_none() {
-            self.details.suspect = find();
-        }
+    /// Proposes a message for the experiment.
+    pub(super) fn with_suspect(mut self, suspect: Option<Suspect>) -> Self {
+        self.details.suspect = suspect;
         self
     }
 

@@ -71,6 +71,17 @@ pub(super) fn key(access: &Access<'_>) -> Piece {
     json(&access.request.field("key").unwrap_or_default())
 }
 
+/// The value that a request to a service read or wrote.
+pub(super) fn value(access: &Access<'_>) -> Piece {
+    json(&access.value().unwrap_or_default())
+}
+
+/// That value, unless it is too long. The beginnings of two long values rarely differ.
+pub(super) fn short_value(access: &Access<'_>) -> Option<Text> {
+    let value = access.value().unwrap_or_default();
+    (value.to_string().chars().count() <= WORD_CHARS).then(|| json(&value).into())
+}
+
 /// The beginning of a text, escaped.
 pub(super) fn clip(text: &str, limit_chars: usize) -> String {
     match text.char_indices().nth(limit_chars) {

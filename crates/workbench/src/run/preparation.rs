@@ -55,7 +55,7 @@ fn hint_for_silence(world: &World) -> String {
     match world.load_per_cpu() {
         Some(load) if load >= BUSY => format!(
             "this machine is busy ({load:.0} processes per CPU), so the node may not have had time \
-             to start. Try --virtual or fewer nodes, and check that the node flushes stdout."
+             to start. Also check that the node flushes stdout."
         ),
         _ => "check that the node reads stdin, and flushes stdout after every line.".to_owned(),
     }

@@ -208,8 +208,17 @@ impl Conclusion {
     /// Reads the journal twice, or more often if the first findings yield no trail.
     pub fn explain<R: IntoIterator<Item = Record>>(
         &mut self,
+        journal: impl FnMut() -> R,
+        mode: Mode,
+    ) {
+        self.add_trail(journal, mode, false);
+    }
+
+    fn add_trail<R: IntoIterator<Item = Record>>(
+        &mut self,
         mut journal: impl FnMut() -> R,
         mode: Mode,
+        is_shrunk: bool,
     ) {
         /// How many findings are tried.
         const MAX_TRIED: usize = 4;
@@ -219,7 +228,7 @@ impl Conclusion {
         let findings = self.all_findings().filter(|finding| diagnosis::has_trail(finding));
         let trail = findings
             .take(MAX_TRIED)
-            .find_map(|finding| diagnosis::trail_of_finding(&mut journal, finding));
+            .find_map(|finding| diagnosis::trail_of(&mut journal, finding, is_shrunk));
         self.trail = trail;
         if let (Some(trail), Some(effect)) = (&mut self.trail, effect_of(&self.facts)) {
             trail.explain_effect(effect);
@@ -235,6 +244,16 @@ impl Conclusion {
         self.validity == Validity::Unknown
             && rulings.any(|ruling| ruling.reason.verdict() == CaseVerdict::Review)
     }
+}
+
+/// Like [`Conclusion::explain`], for a shrunk run. Its trail has every fault, because the failure
+/// needs each one that remains.
+pub fn explain_shrunk<R: IntoIterator<Item = Record>>(
+    conclusion: &mut Conclusion,
+    journal: impl FnMut() -> R,
+    mode: Mode,
+) {
+    conclusion.add_trail(journal, mode, true);
 }
 
 /// The effect on the data that the most serious ruling of a run has found, if any.

@@ -54,7 +54,6 @@ impl fmt::Display for Untested {
 /// A warning for each statement of the script that did not happen in full.
 pub(crate) fn omissions(account: &Account) -> impl Iterator<Item = Warning> {
     const MAX_LISTED: usize = 5;
-    const RAISE: &str = "Raise --time-limit, or omit it.";
     let describe = |(statement, omission): &(String, Omission)| {
         let statement = excerpt(statement, 160);
         match omission {
@@ -72,9 +71,9 @@ pub(crate) fn omissions(account: &Account) -> impl Iterator<Item = Warning> {
                     "`{statement}` had no effect: the host was down, or still ran that command."
                 )
             }
-            Omission::TooLate => format!("The time limit came before `{statement}`. {RAISE}"),
+            Omission::TooLate => format!("The time limit came before `{statement}`."),
             Omission::CutShort(lasted) => {
-                format!("The time limit ended `{statement}` after {}. {RAISE}", Span(*lasted))
+                format!("The time limit ended `{statement}` after {}.", Span(*lasted))
             }
             Omission::Spared(nodes) => format!(
                 "`{statement}` did not hold {} to its end: this fault skips a node that is down \
@@ -159,9 +158,9 @@ pub(super) fn warnings(facts: &Facts, validity: Validity, completed: u64) -> Vec
             count(completed, "operation")
         );
         let hint = "use a higher --rate, a longer --time-limit or a shorter --nemesis-interval.";
-        warnings.push(
-            Warning::new(WarningKind::FaultWithoutOperations, number, sentence).with_hint(hint),
-        );
+        let warning = Warning::new(WarningKind::FaultWithoutOperations, number, sentence);
+        // The hint makes a test stricter. In a failed run, it would read as a remedy.
+        warnings.push(if is_valid { warning.with_hint(hint) } else { warning });
     }
     warnings
 }

@@ -145,7 +145,7 @@ impl Recovery {
             None if is_unconfirmed && self.counted.timed_out >= MIN_FAILED => {
                 let sentence = format!(
                     "Recovery could not be checked: the nodes still replied after the faults, but \
-                     {} timed out first. They may be overloaded; try a lower --rate.",
+                     {} timed out first. They may be overloaded.",
                     count(self.counted.timed_out, "operation")
                 );
                 (Validity::Unknown, Some(Finding::of(FindingKind::Recovery, sentence, [])))

@@ -315,8 +315,7 @@ pub(crate) fn of_lateness(
             if !is_scripted && (invoked as f64) < MIN_RATE_SHARE * wanted as f64 =>
         {
             format!(
-                "The clients invoked {} instead of about {}. Use a lower --rate, fewer nodes or \
-                 --virtual.",
+                "The clients invoked {} instead of about {}.",
                 count(invoked, "operation"),
                 grouped(wanted)
             )

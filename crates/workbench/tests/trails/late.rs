@@ -63,7 +63,7 @@ fn a_shrink_leaves_the_late_message_that_matters() {
     assert!(shrunk.before.faults > 10 && shrunk.after.faults == 1, "{}", shrunk.replay);
     let outcome = Simulation::replay(&shrunk.replay.to_string()).run(Retrying::router);
     let trail = explained(&outcome, EvidenceKind::UnbalancedWrites);
-    assert!(trail.contains("The only fault delayed"), "{trail}");
+    assert!(trail.contains("reply delayed by"), "{trail}");
 }
 
 #[test]

@@ -30,6 +30,7 @@ messages! {
 enum Mistake {
     ForgetsToGossip,
     GossipsOnce,
+    RetriesOnlyWhenRead,
     KeepsDuplicates,
     KeepsOnlyMemory,
     AcknowledgesBeforeItStores,
@@ -67,7 +68,7 @@ impl Gossiper {
         let message = request.message;
         match self.mistake {
             Mistake::ForgetsToGossip => self.known.borrow_mut().push(message),
-            Mistake::GossipsOnce | Mistake::KeepsOnlyMemory => {
+            Mistake::GossipsOnce | Mistake::RetriesOnlyWhenRead | Mistake::KeepsOnlyMemory => {
                 self.known.borrow_mut().push(message);
                 self.gossip_to_all(message);
             }
@@ -113,7 +114,12 @@ impl Gossiper {
     }
 
     async fn read(&self, _: Read) -> Result<ReadOk, RpcError> {
-        Ok(ReadOk { messages: self.known.borrow().clone() })
+        let messages = self.known.borrow().clone();
+        if self.mistake == Mistake::RetriesOnlyWhenRead {
+            messages.iter().for_each(|message| self.gossip_to_all(*message));
+            self.node.sleep(Duration::from_millis(5)).await;
+        }
+        Ok(ReadOk { messages })
     }
 
     async fn gossip(&self, src: NodeId, gossip: Gossip) {
@@ -265,6 +271,14 @@ fn nodes_that_gossip_once_in_a_long_run_with_small_values() {
             EvidenceKind::Dropped,
         );
     }
+}
+
+#[test]
+fn a_retry_that_the_final_read_caused_does_not_hide_the_drop() {
+    let script = "at 500ms for 2s cut n0 from n2\nat 1s client 0 broadcast 77\n";
+    let outcome =
+        run("broadcast", script, |node| Gossiper::router(node, Mistake::RetriesOnlyWhenRead));
+    insta::assert_snapshot!(explained(&outcome, EvidenceKind::Dropped));
 }
 
 /// The result of the experiment on a run with one broadcast during a partition.

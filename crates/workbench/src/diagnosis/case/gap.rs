@@ -8,6 +8,7 @@ use glomers_protocol::NodeId;
 
 use super::Case;
 use crate::diagnosis::recording::{Recording, Transfer};
+use crate::diagnosis::store::allocated;
 use crate::diagnosis::values::{self, ClientValue};
 
 /// Whether a missed write can cause this kind of finding. For the others, such as a dirty read, it
@@ -63,6 +64,7 @@ impl<'a> Gap<'a> {
         let call = run.call_of(write)?;
         if period.is_empty()
             || !is_relevant
+            || polls_past(run, read, write)
             || !run.call_of(read)?.has_result()
             || call.outcome() == Some(OperationKind::Fail)
             || run.returned(read).contains(value)
@@ -96,19 +98,24 @@ impl<'a> Gap<'a> {
     }
 }
 
-/// The gaps of a case. For a register, adds the latest write and the value read to the case.
+/// Whether a poll starts after the offset of a send, so that it must not return that value.
+fn polls_past(run: &Recording, poll: &Transfer, send: &Transfer) -> bool {
+    let start = || poll.field("offsets")?.get(values::plain(&send.field("key")?))?.as_u64();
+    start().zip(allocated(run, send)).is_some_and(|(start, offset)| offset < start)
+}
+
+/// The gaps of a case's violating requests. For a register, adds the latest write and the value
+/// read to the case.
 pub(super) fn find<'a>(case: &mut Case<'a>) -> Vec<Gap<'a>> {
     let (run, kind) = (case.run, case.question.kind);
     if case.question.is_about_register() && case.values.is_empty() {
-        let mut gaps = Vec::from_iter(of_register(case));
-        gaps.extend(within_witness(case));
-        return gaps;
+        return Vec::from_iter(of_register(case));
     }
     if kind.is_some_and(|kind| !may_be_missed_write(kind)) {
         return Vec::new();
     }
-    let mut reads = case.requests.clone();
-    if reads.is_empty() {
+    let mut reads = case.violating.clone();
+    if case.requests.is_empty() {
         let last_read = |node: &NodeId| {
             run.client_requests().rfind(|read| read.dest == *node && read.kind() == Some("read"))
         };
@@ -119,11 +126,7 @@ pub(super) fn find<'a>(case: &mut Case<'a>) -> Vec<Gap<'a>> {
     });
     // Of two diverged values, either may be the newer one. A value is missing only from another
     // node's final read.
-    let is_missing = |gap: &Gap<'_>| {
-        let is_final =
-            run.call_of(gap.read).is_some_and(|it| it.invocation.get("final?").is_some());
-        is_final && gap.origin() != gap.reader()
-    };
+    let is_missing = |gap: &Gap<'_>| run.is_final(gap.read) && gap.origin() != gap.reader();
     gaps.filter(|gap| kind != Some(FindingKind::Diverged) || is_missing(gap)).collect()
 }
 
@@ -152,19 +155,4 @@ fn of_register<'a>(case: &mut Case<'a>) -> Option<Gap<'a>> {
     case.writes.push((case.values.len(), write));
     case.values.push(value.clone());
     Gap::new(run, &value, write, read)
-}
-
-/// The gaps of the earlier reads that a finding cites. The stale read is not always the last one.
-fn within_witness<'a>(case: &Case<'a>) -> Vec<Gap<'a>> {
-    let (run, last) = (case.run, case.last_request().map(|last| last.index));
-    let reads =
-        case.requests.iter().filter(|read| read.kind() == Some("read") && Some(read.index) != last);
-    let gaps = reads.filter_map(|read| {
-        let (write, value) = case.requests.iter().rev().find_map(|write| {
-            run.acknowledgment(write).filter(|reply| reply.sent < read.sent)?;
-            Some((write, values::written(&write.json()).pop()?))
-        })?;
-        Gap::new(run, &value, write, read)
-    });
-    gaps.collect()
 }

@@ -1,17 +1,22 @@
 //! What became of the messages that carried a value. Most of these detectors need a proven flow.
 
 use glomers_check::txn::Anomaly;
-use glomers_check::{FindingKind, text};
+use glomers_check::{FindingKind, Text, text};
 use glomers_protocol::NodeId;
 
 use crate::diagnosis::case::{Case, Gap};
 use crate::diagnosis::evidence::{Claim, Evidence, EvidenceKind};
 use crate::diagnosis::flow::{Flow, ValueId};
 use crate::diagnosis::recording::{Recording, Transfer};
-use crate::diagnosis::wording::{all, common_fate, fate, kind, name, names, seconds};
+use crate::diagnosis::wording::{all, common_fate, kind, name, names, seconds};
+use crate::run::rounds::REACTION;
+use crate::text::count;
+use crate::trace::Position;
 
 pub(super) const RETRY_HINT: &str =
     "resend a message until it is acknowledged, or gossip periodically.";
+const TIMER_HINT: &str = "send pending values on a timer. A node may receive no message for a long \
+    time.";
 const DUPLICATE_HINT: &str =
     "a message can arrive more than once. Ignore a value that the node already has.";
 /// The kinds of finding about a value that appears twice.
@@ -45,8 +50,9 @@ pub(super) fn not_delivered(case: &Case<'_>) -> Option<Evidence> {
         let sent = || run.sent_in(gap.period.clone()).iter().filter(|sent| sent.is_internal());
         let carriers: Vec<&Transfer> = sent().filter(|sent| flow.carries(sent, id)).collect();
         let has_value = |host: &NodeId| {
+            let deadline = if host == gap.reader() { deadline(gap) } else { end };
             host == gap.origin()
-                || carriers.iter().any(|sent| sent.dest == *host && sent.arrives_before(end))
+                || carriers.iter().any(|sent| sent.dest == *host && sent.arrives_before(deadline))
         };
         let evidence = if has_value(gap.reader()) {
             ignored(run, gap, &carriers)?
@@ -60,7 +66,7 @@ pub(super) fn not_delivered(case: &Case<'_>) -> Option<Evidence> {
                 blocked().find(|sent| sent.dest == *gap.reader()).or_else(|| blocked().next());
             match target {
                 Some(target) => blocked_on_way(run, flow, id, gap, &target.dest),
-                None => not_forwarded(run, flow, gap, &carriers),
+                None => not_forwarded(run, flow, id, gap, &carriers),
             }
         };
         let evidence =
@@ -69,12 +75,27 @@ pub(super) fn not_delivered(case: &Case<'_>) -> Option<Evidence> {
     })
 }
 
+/// The sequence number before which the reader needed the value. A node that asks no other host
+/// may have computed its reply as soon as the read of a set arrived.
+fn deadline(gap: &Gap<'_>) -> u64 {
+    let arrival = gap.read.arrival().filter(|_| gap.is_of_set() && !gap.asks_others);
+    arrival.map_or(gap.period.end, |arrival| arrival.sequence)
+}
+
+/// ` before n1 replied`, if a message carried the value to a host after the gap.
+fn time_bound(run: &Recording, flow: &Flow<'_>, id: ValueId, gap: &Gap<'_>, to: &NodeId) -> Text {
+    let mut later = run.sent_in(gap.period.end..u64::MAX).iter().filter(|sent| sent.dest == *to);
+    match later.any(|sent| flow.carries(sent, id) || flow.may_carry(sent, id)) {
+        true => text!(" before {} replied", name(gap.reader())),
+        false => Text::default(),
+    }
+}
+
 /// The value of a set reached the reader.
 fn ignored(run: &Recording, gap: &Gap<'_>, carriers: &[&Transfer]) -> Option<Evidence> {
-    let (value, reader) = (&gap.value, gap.reader());
-    let carrier = carriers
-        .iter()
-        .find(|sent| sent.dest == *reader && sent.arrives_before(gap.read.sequence()))?;
+    let (value, reader, arrived) = (&gap.value, gap.reader(), gap.read.arrival()?.sequence);
+    let carrier =
+        carriers.iter().find(|sent| sent.dest == *reader && sent.arrives_before(arrived))?;
     let arrival = carrier.arrival().filter(|_| gap.is_of_set())?;
     let sentence = text!(
         "{} received {value} in a `{}` from {} at {}, but did not return it.",
@@ -104,71 +125,93 @@ fn blocked_on_way(
     };
     let in_period = later().take_while(|sent| sent.sequence() < gap.period.end);
     let attempts: Vec<&Transfer> = in_period.filter(|sent| flow.carries(sent, id)).collect();
-    let (first, last) = (attempts[0], attempts[attempts.len() - 1]);
-    let in_flight = attempts.iter().find(|sent| sent.loss().is_none());
+    // The drops come first: a message that was too late may only be their consequence.
+    let dropped = Vec::from_iter(attempts.iter().copied().filter(|sent| sent.loss().is_some()));
+    let late = attempts.iter().copied().find(|sent| sent.loss().is_none());
+    let last = attempts[attempts.len() - 1];
     let may_retry = |sent: &Transfer| {
         sent.index > last.index && (flow.carries(sent, id) || flow.may_carry(sent, id))
     };
     let gave_up = gap.is_of_set()
-        && in_flight.is_none()
+        && late.is_none()
         && has_healed(run, &attempts, gap.read)
         && !later().any(may_retry);
-    let (src, dest, lost) = (name(&first.src), name(target), common_fate(&attempts));
-    let mut sentence = match (in_flight, &attempts[..]) {
-        (Some(sent), _) => {
-            let (src, reader) = (name(&sent.src), name(gap.reader()));
-            text!(
-                "{}'s `{}` with {value} was still in flight to {} when {} replied.",
-                src,
-                kind(sent),
-                dest,
-                reader
-            )
+
+    let (dest, lost) = (name(target), common_fate(&dropped));
+    let bound = time_bound(run, flow, id, gap, target);
+    let mut sentence = match (&dropped[..], late) {
+        ([], _) => {
+            let (first, delay) = (attempts[0], describe_delay(run, gap, attempts[0]));
+            text!("{}'s `{}` to {} with {value}{}.", name(&first.src), kind(first), dest, delay)
         }
-        (None, [only]) if gave_up => {
-            text!(
-                "{} sent {value} to {} once, and never retried after the message was {}.",
-                src,
-                dest,
-                fate(only)
-            )
-        }
-        (None, [only]) => text!(
-            "The only message that carried {value} to {}, a `{}` from {}, was {lost}.",
-            dest,
-            kind(only),
-            src
+        ([only], None) if gave_up => text!(
+            "{} sent {value} to {} once, and never retried after the message was {lost}.",
+            name(&only.src),
+            dest
         ),
-        (None, _) => {
-            let all = all(attempts.len());
-            let end = if gave_up {
-                text!(" No node retried after {}.", seconds(last.sent.time))
-            } else {
-                text!("")
-            };
-            text!("{all} messages that carried {value} to {} were {lost}.{}", dest, end)
+        ([only], None) => text!(
+            "The only message that carried {value} to {}{}, a `{}` from {}, was {lost}.",
+            dest,
+            bound,
+            kind(only),
+            name(&only.src)
+        ),
+        (_, None) => {
+            let all = all(dropped.len());
+            text!("{all} messages that carried {value} to {}{} were {lost}.", dest, bound)
         }
+        (_, Some(late)) => text!(
+            "{} to {} with {value} {} {lost}. Another one{}.",
+            count(dropped.len() as u64, "message"),
+            dest,
+            if dropped.len() == 1 { "was" } else { "were" },
+            describe_delay(run, gap, late)
+        ),
     };
-    if target != gap.reader() {
-        sentence = text!("{} No message carried it to {}.", sentence, name(gap.reader()));
+    if gave_up && dropped.len() > 1 {
+        sentence = text!("{} No node retried after {}.", sentence, seconds(last.sent.time));
     }
+    if target != gap.reader() {
+        let bound = time_bound(run, flow, id, gap, gap.reader());
+        sentence = text!("{} No message carried it to {}{}.", sentence, name(gap.reader()), bound);
+    }
+
+    let evidence = match dropped.first() {
+        Some(first) => Evidence::cause(EvidenceKind::Dropped, sentence)
+            .suspect(first, gap.is_of_set().then(|| (value.clone(), gap.reader().clone()))),
+        None => Evidence::cause(EvidenceKind::InFlight, sentence),
+    };
+    let mut evidence = evidence
+        .hint_if(gave_up, RETRY_HINT)
+        .hint_if(late.is_some_and(|late| follows_final_read(run, late)), TIMER_HINT)
+        .steps(run.show_group(&dropped, Some(value)))
+        .steps(run.show_group(late.as_slice(), Some(value)))
+        .carried_by(value, &attempts);
     let period = gap.period.start..if gave_up { u64::MAX } else { gap.period.end };
     let except = attempts.iter().map(|sent| sent.number).collect();
-    let evidence = match in_flight {
-        Some(sent) => Evidence::cause(EvidenceKind::InFlight, sentence)
-            .hint_if(
-                gap.is_of_set(),
-                "a longer `--recovery-time` gives the last messages time to arrive.",
-            )
-            .steps(run.show_group(&[sent], Some(value))),
-        None => Evidence::cause(EvidenceKind::Dropped, sentence)
-            .hint_if(gave_up, RETRY_HINT)
-            .suspect(first, gap.is_of_set().then(|| (value.clone(), gap.reader().clone())))
-            .steps(run.show_group(&attempts, Some(value))),
-    };
-    let mut evidence = evidence.carried_by(value, &attempts);
     evidence.claims.extend((target != gap.reader()).then(|| not_carried(gap, gap.reader())));
     evidence.claim(Claim::NotCarried { value: value.clone(), to: target.clone(), period, except })
+}
+
+/// Why a message that was not dropped came too late, to follow its name.
+fn describe_delay(run: &Recording, gap: &Gap<'_>, late: &Transfer) -> Text {
+    let reader = name(gap.reader());
+    if follows_final_read(run, late) {
+        let (time, src) = (seconds(late.sent.time), name(&late.src));
+        text!(" was sent only at {}, when {} received a final read", time, src)
+    } else if late.arrives_before(gap.period.end) {
+        text!(" arrived only after {} had received the read", reader)
+    } else {
+        text!(" was still in flight when {} replied", reader)
+    }
+}
+
+/// Whether a node sent a message right after it had received a final read.
+fn follows_final_read(run: &Recording, sent: &Transfer) -> bool {
+    let is_just_before = |at: Position| at < sent.sent && sent.sent.time.since(at.time) < REACTION;
+    run.client_requests().any(|read| {
+        read.dest == sent.src && read.arrival().is_some_and(is_just_before) && run.is_final(read)
+    })
 }
 
 fn not_carried(gap: &Gap<'_>, to: &NodeId) -> Claim {
@@ -184,6 +227,7 @@ fn not_carried(gap: &Gap<'_>, to: &NodeId) -> Claim {
 fn not_forwarded(
     run: &Recording,
     flow: &Flow<'_>,
+    id: ValueId,
     gap: &Gap<'_>,
     carriers: &[&Transfer],
 ) -> Evidence {
@@ -201,9 +245,10 @@ fn not_forwarded(
     let others = neighbor
         .map(|sent| text!(", although {} sent other values to {}", name(&sent.src), name(reader)));
     let sentence = text!(
-        "{} had {value}, but no message carried it to {}{}.",
+        "{} had {value}, but no message carried it to {}{}{}.",
         names(&mut holders()),
         name(reader),
+        time_bound(run, flow, id, gap, reader),
         others.unwrap_or_default()
     );
     let example =

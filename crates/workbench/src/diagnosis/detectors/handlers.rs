@@ -1,4 +1,4 @@
-//! Handlers that are missing, crash, or never reply.
+//! Handlers that are missing or crash.
 
 use glomers_check::text;
 use glomers_protocol::ErrorCode;
@@ -8,7 +8,6 @@ use crate::diagnosis::case::Case;
 use crate::diagnosis::evidence::{Evidence, EvidenceKind};
 use crate::diagnosis::recording::Transfer;
 use crate::diagnosis::wording::{all, error, kind, name, tally};
-use crate::text::count;
 
 /// The errors that a correct handler does not return.
 const DEFECTS: [ErrorCode; 3] =
@@ -73,35 +72,4 @@ pub(super) fn failing_client_handler(case: &Case<'_>) -> Option<Evidence> {
             .hint(&hint)
             .steps(run.show(&[request])),
     )
-}
-
-/// An operation failed after its node had sent a type of request that is never answered.
-pub(super) fn peer_never_replies(case: &Case<'_>) -> Option<Evidence> {
-    let (run, failed) = (case.run, failed_request(case)?);
-    // Some libraries give every message a `msg_id`. Then the operation can succeed without a reply.
-    let ever_succeeds = |request: &Transfer| {
-        request.kind() == failed.kind() && run.acknowledgment(request).is_some()
-    };
-    let mut sent = run.sent_while_handling(failed);
-    let request = sent.next().filter(|sent| sent.is_request() && sent.is_between_nodes())?;
-    let similar = || {
-        run.transfers.iter().filter(|sent| sent.is_between_nodes() && sent.kind() == request.kind())
-    };
-    if request.arrival().is_none()
-        || similar().any(|sent| run.reply_to(sent).is_some())
-        || run.client_requests().any(|other| other.dest == failed.dest && ever_succeeds(other))
-    {
-        return None;
-    }
-    let delivered =
-        count(similar().filter(|sent| sent.arrival().is_some()).count() as u64, "such request");
-    let sentence = text!(
-        "{} sent `{}` to {}, which never replied. The nodes received {delivered} and answered \
-         none.",
-        name(&request.src),
-        kind(request),
-        name(&request.dest)
-    );
-    let evidence = Evidence::cause(EvidenceKind::PeerNeverReplies, sentence);
-    Some(evidence.steps(run.show(&[failed, request])))
 }

@@ -1,12 +1,17 @@
 //! Why a client received no reply.
 
-use glomers_check::text;
+use glomers_check::{Text, text};
 
 use crate::diagnosis::case::Case;
 use crate::diagnosis::evidence::{Evidence, EvidenceKind};
 use crate::diagnosis::question::Limit;
 use crate::diagnosis::recording::{Call, Recording, Transfer};
-use crate::diagnosis::wording::{clip, crashed, fate, kind, name, seconds};
+use crate::diagnosis::step::Step;
+use crate::diagnosis::wording::{and, clip, crashed, fate, kind, name, names, seconds, tally};
+use crate::text::{count, grouped};
+
+/// How many types of message describe what a silent node was doing. A retry loop has two.
+const MAX_KINDS: usize = 2;
 
 /// The last request of an operation without a result, if the case is about such a failure. In a
 /// safety violation, it is irrelevant why one of the operations timed out.
@@ -20,7 +25,7 @@ pub(super) fn failed_request<'a>(case: &Case<'a>) -> Option<&'a Transfer> {
 }
 
 /// A request that reached its node, and has no reply.
-fn unanswered<'a>(case: &Case<'a>) -> Option<&'a Transfer> {
+pub(super) fn unanswered<'a>(case: &Case<'a>) -> Option<&'a Transfer> {
     failed_request(case)
         .filter(|request| request.arrival().is_some() && case.run.reply_to(request).is_none())
 }
@@ -119,7 +124,7 @@ fn explain_unrelayed(run: &Recording, request: &Transfer) -> Option<Evidence> {
     )
 }
 
-/// Where a request or its reply ended up.
+/// Where a request or its reply ended up, and what a silent node was doing meanwhile.
 pub(super) fn no_reply(case: &Case<'_>) -> Option<Evidence> {
     let run = case.run;
     if case.question.kind.is_some() {
@@ -165,9 +170,86 @@ pub(super) fn no_reply(case: &Case<'_>) -> Option<Evidence> {
     evidence.steps.extend(run.show(run.reply_to(request).as_slice()));
     let is_slow =
         run.reply_to(request).is_some_and(|reply| ended.is_some_and(|ended| ended < reply.sent));
+    let was_silent = is_slow || (run.reply_to(request).is_none() && crash.is_none());
+    if was_silent && let Some((activity, steps)) = activity(run, request) {
+        evidence.sentence = text!("{} {}", evidence.sentence, activity);
+        evidence.steps.extend(steps);
+    }
     let is_undisturbed = run.incidents_of(&request.dest, 0..u64::MAX).next().is_none();
+    let is_local = run.truncated_at.is_none() && run.is_local(request);
     let hint = "the node contacted no other host in that time. A handler that sleeps or blocks \
         delays every later message.";
-    let evidence = evidence.hint_if(is_slow && is_undisturbed && run.is_local(request), hint);
+    let evidence = evidence.hint_if(is_slow && is_undisturbed && is_local, hint);
     Some(evidence.only_if(explains))
+}
+
+/// The most frequent messages that a node sent while its client waited for a reply.
+fn activity(run: &Recording, request: &Transfer) -> Option<(Text, Vec<Step>)> {
+    let arrival = request.arrival()?;
+    let timeout = run.call_of(request)?.completion.as_ref().map(|(at, _)| *at);
+    let end = timeout.map_or(u64::MAX, |at| at.sequence);
+    let own = |range| run.sent_in(range).iter().filter(|sent| sent.src == request.dest);
+
+    let (mut parts, mut steps) = (Vec::new(), Vec::new());
+    let kinds = tally(&mut own(arrival.sequence..end).map(kind));
+    for (frequent, _) in kinds.iter().take(MAX_KINDS) {
+        let group = Vec::from_iter(own(arrival.sequence..end).filter(|it| kind(it) == *frequent));
+        parts.push(describe_group(run, &group));
+        steps.extend(run.show_group(&group, None));
+    }
+    if !parts.is_empty() {
+        let bound = if run.truncated_at.is_some() { "at least " } else { "" };
+        let rest: u64 = kinds.iter().skip(MAX_KINDS).map(|(_, total)| total).sum();
+        if rest > 0 {
+            parts.push(count(rest, "other message").into());
+        }
+        return Some((text!("While the client waited, it sent {bound}{}.", and(parts)), steps));
+    }
+
+    // That a node sent nothing is known only from the whole journal.
+    if run.truncated_at.is_some() {
+        return None;
+    }
+    let is_pending =
+        |sent: &&Transfer| !run.reply_to(sent).is_some_and(|reply| reply.arrives_before(end));
+    let last = own(0..arrival.sequence).rfind(|sent| sent.is_request()).filter(is_pending);
+    let wait = last.map(|last| {
+        text!(
+            " Its last request, a `{}` to {} at {}, still had no reply.",
+            kind(last),
+            name(&last.dest),
+            seconds(last.sent.time)
+        )
+    });
+    Some((
+        text!("While the client waited, it sent nothing.{}", wait.unwrap_or_default()),
+        run.show(last.as_slice()),
+    ))
+}
+
+/// Messages of one type, with their usual outcome: ``9 `cas` requests to lin-kv (8 failed …)``.
+fn describe_group(run: &Recording, group: &[&Transfer]) -> Text {
+    let outcome = |sent: &&Transfer| match run.reply_to(sent) {
+        _ if sent.loss().is_some() => Some("dropped".to_owned()),
+        Some(reply) if reply.loss().is_some() => Some("had the reply dropped".to_owned()),
+        Some(reply) => Some(match reply.error_code() {
+            Some(code) => format!("failed with error {}", code.0),
+            None => format!("answered with `{}`", kind(reply)),
+        }),
+        None => sent.is_request().then(|| "unanswered".to_owned()),
+    };
+    let total = group.len() as u64;
+    let usual = match tally(&mut group.iter().filter_map(outcome)).first() {
+        Some((outcome, _)) if total == 1 => format!(" ({outcome})"),
+        Some((outcome, times)) if *times == total => format!(" (all {outcome})"),
+        Some((outcome, times)) => format!(" ({} {outcome})", grouped(*times)),
+        None => String::new(),
+    };
+    let receivers = match group.iter().any(|sent| sent.dest.is_client()) {
+        true => "clients".into(),
+        false => names(&mut group.iter().map(|sent| &sent.dest)),
+    };
+    let noun = if group[0].is_request() { "request" } else { "message" };
+    let messages = count(total, &format!("`{}` {noun}", kind(group[0])));
+    text!("{messages} to {}{usual}", receivers)
 }

@@ -20,7 +20,7 @@ const ZEROS: [&str; 3] = ["0", "", "false"];
 /// A key that had not been written was read as zero, and no read ever reported a missing key.
 pub(super) fn zero_value(case: &Case<'_>) -> Option<Evidence> {
     let run = case.run;
-    let (read, zero) = case.requests.iter().find_map(|read| {
+    let (read, zero) = case.violating.iter().find_map(|read| {
         let is_zero =
             |value: &ClientValue| value.key.is_some() && ZEROS.contains(&value.value.as_str());
         let mut zeros = run.returned(read).into_iter().filter(is_zero);

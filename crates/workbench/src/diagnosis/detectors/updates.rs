@@ -59,7 +59,7 @@ pub(super) fn aborted_read(case: &Case<'_>) -> Option<Evidence> {
         .first()
         .filter(|_| case.question.is_one_of(&[FindingKind::Anomaly(Anomaly::G1A)]))?;
     let value = &case.values[index];
-    let read = case.requests.iter().find(|read| run.returned(read).contains(value))?;
+    let read = case.violating.iter().find(|read| run.returned(read).contains(value))?;
     let (abort, reply) =
         (run.reply_to(write).filter(|reply| reply.is_error())?, run.reply_to(read)?);
     let is_later = abort.sent < read.sent;
@@ -78,7 +78,7 @@ pub(super) fn aborted_read(case: &Case<'_>) -> Option<Evidence> {
     Some(evidence.steps(run.show(&[write, read])))
 }
 
-/// One node handled two updates of a key concurrently.
+/// Two updates of a key were pending at one node. It may still have handled them one at a time.
 pub(super) fn concurrent_updates(case: &Case<'_>) -> Option<Evidence> {
     let run = case.run;
     let [(one, first), (other, second)] = case.writes[..] else { return None };
@@ -98,11 +98,11 @@ pub(super) fn concurrent_updates(case: &Case<'_>) -> Option<Evidence> {
     }
     let has_same_result = replies[0].payload() == replies[1].payload();
     let sentence = text!(
-        "{} handled {} and {} concurrently{}. Both update key {}.",
+        "{} received {} before it replied to {}{}. Both update key {}.",
         name(&first.dest),
-        run.operation(first),
         run.operation(second),
-        if has_same_result { ", and returned the same result" } else { "" },
+        run.operation(first),
+        if has_same_result { ", and returned the same result for both" } else { "" },
         clip(key, 40)
     );
     let evidence = Evidence::cause(EvidenceKind::ConcurrentUpdates, sentence)

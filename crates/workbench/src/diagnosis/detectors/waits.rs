@@ -5,18 +5,18 @@ use std::time::Duration;
 use glomers_check::{FindingKind, Text, text};
 use glomers_node::Time;
 
-use super::replies::failed_request;
+use super::replies::{failed_request, unanswered};
 use crate::diagnosis::case::Case;
 use crate::diagnosis::evidence::{Evidence, EvidenceKind};
 use crate::diagnosis::question::Limit;
-use crate::diagnosis::recording::{LateMessage, Recording, Transfer};
+use crate::diagnosis::recording::{Recording, Transfer};
 use crate::diagnosis::step::Step;
 use crate::diagnosis::wording::{
     and, duration, error, fate, kind, message_counts, name, seconds, tally,
 };
 use crate::run::rounds::INSTANT;
 use crate::text::{count, grouped};
-use crate::trace::{HostEvent, Position};
+use crate::trace::Position;
 
 /// A node that takes this long to reply is stalled.
 const STALL: Duration = Duration::from_millis(450);
@@ -162,23 +162,6 @@ pub(super) fn blocked_by_drop(case: &Case<'_>) -> Option<Evidence> {
     Some(evidence.steps(run.show(&[failed, sent, dropped])))
 }
 
-/// The run's only fault is one late message. The replay without faults then tests that message.
-pub(super) fn only_late_message(case: &Case<'_>) -> Option<Evidence> {
-    let run = case.run;
-    let [fault] = &run.faults[..] else { return None };
-    let LateMessage { message, request, delay } = run.late_message(fault)?;
-    let has_others =
-        run.incidents.iter().any(|it| matches!(it.event, HostEvent::Killed | HostEvent::Paused));
-    let (src, dest) = (name(&message.src), name(&message.dest));
-    let subject = match request {
-        Some(request) => text!("{}'s reply to {}'s `{}`", src, dest, kind(request)),
-        None => text!("{}'s `{}` to {}", src, kind(message), dest),
-    };
-    let sentence = text!("The only fault delayed {} by {}.", subject, duration(delay));
-    (case.question.kind.is_some() && !has_others)
-        .then(|| Evidence::fact(EvidenceKind::Disruption, sentence))
-}
-
 /// A node falls silent for good, although it runs and all of its own requests have their replies.
 pub(super) fn deadlock(case: &Case<'_>) -> Option<Evidence> {
     /// One unanswered request may be a handler that forgets to reply.
@@ -187,9 +170,8 @@ pub(super) fn deadlock(case: &Case<'_>) -> Option<Evidence> {
     let own = || run.transfers.iter().filter(|sent| sent.src == *node);
     let silent_from = own().next_back()?.sent;
     let received = || run.client_requests().filter(|it| it.dest == *node && it.arrival().is_some());
-    let unanswered = Vec::from_iter(received().filter(|it| run.reply_to(it).is_none()));
-    let (first, later) =
-        (*unanswered.first()?, unanswered.iter().filter(|it| it.sent > silent_from));
+    let ignored = Vec::from_iter(received().filter(|it| run.reply_to(it).is_none()));
+    let (first, later) = (*ignored.first()?, ignored.iter().filter(|it| it.sent > silent_from));
     let has_reply = |it: &Transfer| run.reply_to(it).is_some_and(|reply| reply.arrival().is_some());
     let has_worked = received().any(|it| it.kind() == first.kind() && has_reply(it));
     if later.count() < MIN_UNANSWERED
@@ -243,8 +225,14 @@ pub(super) fn no_recovery(case: &Case<'_>) -> Option<Evidence> {
         });
     let between: Vec<&Transfer> =
         later.iter().filter(|sent| sent.is_between_nodes() && sent.arrival().is_some()).collect();
+    let is_without_peers = !run.transfers.iter().any(|sent| sent.is_between_nodes());
+    // What a silent node was doing says more than these totals.
+    let is_silent = unanswered(case).is_some();
+    if is_silent && is_without_peers {
+        return None;
+    }
     let traffic: Text = match between[..] {
-        _ if !run.transfers.iter().any(|sent| sent.is_between_nodes()) => Text::default(),
+        _ if is_without_peers => Text::default(),
         [] => " No message from one node reached another.".into(),
         _ => text!(" The nodes exchanged {}.", message_counts(&between)),
     };
@@ -255,7 +243,7 @@ pub(super) fn no_recovery(case: &Case<'_>) -> Option<Evidence> {
     };
     let sentence = text!("{}, {}.{}", period, and(outcomes.collect()), traffic);
     let steps = typical_exchange(run, &between).unwrap_or_else(|| run.show(&[failed]));
-    Some(Evidence::cause(EvidenceKind::NoRecovery, sentence).steps(steps))
+    Some(Evidence::cause(EvidenceKind::NoRecovery, sentence).only_if(!is_silent).steps(steps))
 }
 
 /// A request of the most frequent type from the middle of a period, and the answer to it.

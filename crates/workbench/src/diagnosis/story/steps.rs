@@ -105,8 +105,7 @@ impl Recording {
             Some(call) => text!(" ({})", call.name()),
             None => outcome.clone(),
         };
-        let is_final = operation.is_some_and(|call| call.invocation.get("final?").is_some());
-        let prefix = if is_final { "final " } else { "" };
+        let prefix = if operation.is_some() && self.is_final(first) { "final " } else { "" };
         let descriptions = [
             text!("{prefix}{kind}{}{}{}{}", short, &fate, outcome, &repeats),
             text!("{kind}{}{}{}{}", full, fate, suffix, repeats),
@@ -195,6 +194,10 @@ fn summarize(message: &Transfer, payload: &Body, focus: Option<&ClientValue>) ->
     if let Some(key) = field("key").map(wording::json) {
         return match (field("from").zip(field("to")), field("value").or(field("msg"))) {
             (Some((from, to)), _) => text!(" key {} from{} to{}", key, brief(from), brief(to)),
+            // A long value would push the key off the line.
+            (None, Some(value)) if value.to_string().len() > QUOTE_CHARS[0] => {
+                text!(" key {}:{}", key, brief(value))
+            }
             (None, Some(value)) => text!("{} to key {}", brief(value), key),
             (None, None) => text!(" key {}", key),
         };

@@ -127,3 +127,20 @@ fn an_overtaken_reply_is_blamed_only_if_the_read_lacks_its_number() {
     assert_eq!(cause([1, 0], 3), Some(EvidenceKind::Reordered));
     assert_eq!((cause([0, 1], 3), cause([1, 0], 4)), (None, None));
 }
+
+#[test]
+fn an_overwrite_of_an_encoded_sum_is_reported_as_a_fact() {
+    let mut script = Script::new();
+    let ok = json!({"type": "write_ok"});
+    for (node, delta, sum) in [("n0", 5, "NQ=="), ("n1", 7, "Nw=="), ("n1", 1, "OA==")] {
+        let write = json!({"type": "write", "key": "sum", "value": sum});
+        add(&mut script, node, delta, |script| script.rpc(node, "seq-kv", write, ok.clone()));
+    }
+    let read = script.invoke("n2", json!({"type": "read"}));
+    let found = json!({"type": "read_ok", "value": "OA=="});
+    script.rpc("n2", "seq-kv", json!({"type": "read", "key": "sum"}), found);
+    script.reply(read, json!({"value": 8}));
+    let trail = script.explain(&Finding::of("wrong-read", "", [read]));
+    assert_eq!((trail.cause(), trail.evidence()[0]), (None, EvidenceKind::LastWrites));
+    assert!(trail.conclusions[0].contains(r#"replacing "NQ==" from n0"#), "{trail}");
+}

@@ -139,3 +139,18 @@ fn the_states_at_the_failure_are_quoted_without_their_collections() {
          leader, term: 24}."
     );
 }
+
+#[test]
+fn a_shrunk_run_lists_every_fault() {
+    let mut script = Script::new();
+    for inject in FAULTS {
+        inject(&mut script, "n1");
+    }
+    let ids = [0, 1].map(|_| script.call("n0", json!({"type": "generate"}), json!({"id": 5})));
+    let finding = Finding::of("duplicated", "", ids).about(&5.into());
+    for (is_shrunk, expected) in [(false, 0), (true, FAULTS.len())] {
+        let trail = trail_of(|| script.records.clone(), &finding, is_shrunk).expect("a trail");
+        let shown = trail.key_steps(6).into_iter().filter(|step| step.is_fault());
+        assert_eq!(shown.count(), expected, "{trail}");
+    }
+}

@@ -93,10 +93,44 @@ fn a_deadlock_is_distinguished_from_a_handler_that_never_replies() {
         script.wait(5_000);
         script.complete(first, OperationKind::Info);
         script.complete(second, OperationKind::Info);
-        script.cause("stats", &[first])
+        script.explain(&Finding::of("stats", "", [first]))
     };
-    assert_eq!(cause(0), Some(EvidenceKind::WaitCycle));
-    assert_eq!(cause(300), Some(EvidenceKind::PeerNeverReplies));
+    assert_eq!(cause(0).cause_kind(), Some(EvidenceKind::WaitCycle));
+    assert_eq!(cause(300).evidence(), [EvidenceKind::NoReply]);
+    assert!(cause(300).conclusions[0].ends_with("it sent 1 `copy` request to n1 (unanswered)."));
+}
+
+#[test]
+fn a_silent_node_is_described_by_its_most_frequent_messages() {
+    let mut script = Script::new();
+    let add = script.invoke("n0", json!({"type": "add", "delta": 1}));
+    script.pass("n0", "n1", &json!({"type": "ping"}));
+    for _ in 0..30 {
+        script.cas_sum("n0", "lin-kv", [0, 1], false);
+        script.read_sum("n0", "lin-kv", Some(4));
+        script.read_sum("n1", "lin-kv", Some(4));
+    }
+    script.complete(add, OperationKind::Info);
+    script.cas_sum("n0", "lin-kv", [0, 1], false);
+    let trail = script.explain(&Finding::of("recovery", "", [add]));
+    assert_eq!((trail.cause(), trail.evidence()[0]), (None, EvidenceKind::NoReply));
+    insta::assert_snapshot!(format!("{}\n{}", trail.conclusions[0], key_steps(&trail).join("\n")));
+}
+
+#[test]
+fn a_node_that_sends_nothing_may_still_await_an_earlier_reply() {
+    let sentence = |is_answered: bool| {
+        let mut script = Script::new();
+        script.pass("n0", "n1", &json!({"type": "copy", "msg_id": 1}));
+        if is_answered {
+            script.pass("n1", "n0", &json!({"type": "copy_ok", "in_reply_to": 1}));
+        }
+        let index = echo(&mut script, "n0");
+        script.complete(index, OperationKind::Info);
+        script.explain(&Finding::of("stats", "", [index])).conclusions.remove(0)
+    };
+    assert!(sentence(true).ends_with("it sent nothing."));
+    assert!(sentence(false).ends_with("a `copy` to n1 at 0.005 s, still had no reply."));
 }
 
 fn exit_of_n0(mut script: Script, output: &str) -> Option<EvidenceKind> {

@@ -169,19 +169,21 @@ fn a_poll_that_overtakes_a_write_is_blamed_only_if_it_missed_that_key() {
 }
 
 #[test]
-fn a_stale_read_is_blamed_only_if_it_lacks_the_missing_value() {
-    let is_blamed = |stored| {
+fn a_stale_read_is_blamed_only_if_it_predates_the_missing_value() {
+    let trail = |seen| {
         let mut script = Script::new();
         let write = script.invoke("n0", json!({"type": "broadcast", "message": 77}));
-        script.write_sum("n0", "seq-kv", stored);
+        script.write_sum("n0", "seq-kv", 77);
         script.reply(write, json!({}));
+        script.cas_sum("n2", "seq-kv", [77, 78], true);
         let read = script.invoke("n1", json!({"type": "read"}));
-        script.read_sum("n1", "seq-kv", None);
+        script.read_sum("n1", "seq-kv", seen);
         script.reply(read, json!({"messages": []}));
-        let trail = script.explain(&Finding::of("lost", "", [write, read]).about(&77.into()));
-        trail.evidence().contains(&EvidenceKind::StaleSeqKv)
+        script.explain(&Finding::of("lost", "", [write, read]).about(&77.into()))
     };
-    assert!(is_blamed(77) && !is_blamed(3));
+    assert_eq!(trail(None).cause_kind(), Some(EvidenceKind::StaleSeqKv));
+    let later = trail(Some(77));
+    assert_eq!((later.cause(), later.evidence()), (None, &[EvidenceKind::StaleSeqKv][..]));
 }
 
 #[test]

@@ -218,3 +218,35 @@ fn ids_that_are_generated_twice() {
     ];
     insta::assert_snapshot!(sentences.concat());
 }
+
+#[test]
+fn only_the_violating_poll_is_explained() {
+    let mut script = Script::new();
+    let send = json!({"type": "send", "key": "k", "msg": 7});
+    let send = script.call("n1", send, json!({"offset": 1}));
+    let poll = |script: &mut Script, from: u64, record: Json| {
+        let request = json!({"type": "poll", "offsets": {"k": from}});
+        script.call("n0", request, json!({"msgs": {"k": [record]}}))
+    };
+    let correct = poll(&mut script, 0, json!([0, 6]));
+    script.pass("n1", "n0", &json!({"type": "news"}));
+    let skipping = poll(&mut script, 1, json!([2, 8]));
+    let cause = |violating| {
+        let finding = about_key("poll-skip", &[send, skipping, correct], "k", &[7]);
+        script.explain(&Finding { violating: vec![violating], ..finding }).cause_kind()
+    };
+    assert_eq!((cause(skipping), cause(correct)), (None, Some(EvidenceKind::Unreachable)));
+}
+
+#[test]
+fn a_poll_does_not_miss_a_value_before_its_offset() {
+    let cause = |from: u64| {
+        let mut script = Script::new();
+        let send = json!({"type": "send", "key": "k", "msg": 7});
+        let send = script.call("n1", send, json!({"offset": 1}));
+        let poll = json!({"type": "poll", "offsets": {"k": from}});
+        let poll = script.call("n0", poll, json!({"msgs": {"k": [[from, 8], [5, 9]]}}));
+        script.explain(&about_key("poll-skip", &[send, poll], "k", &[7])).cause_kind()
+    };
+    assert_eq!((cause(0), cause(2)), (Some(EvidenceKind::Unreachable), None));
+}
