@@ -52,5 +52,6 @@ mod terminal;
 mod test_cases;
 mod tidy;
 mod timeline;
+mod varied_settings;
 mod verdicts;
 mod virtual_time;

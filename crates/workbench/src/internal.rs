@@ -111,6 +111,11 @@ pub fn has_stalls(run: &crate::verdict::Conclusion) -> bool {
     run.facts.account.faults.iter().any(|fault| fault.name == stall)
 }
 
+/// Which of its varied values a failure needs, as replays with their defaults have shown.
+pub fn needed_values(trail: &crate::diagnosis::trail::Trail) -> Option<&glomers_check::Text> {
+    trail.details.varied.as_ref()
+}
+
 /// The timeline of a run.
 pub mod rows {
     pub use crate::trace::rows::{

@@ -73,6 +73,10 @@ pub struct Plan {
     /// The real servers that the nodes run, instead of a program that speaks the protocol.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster: Option<ClusterFile>,
+    /// The values with which the hosts start, by the names of the cluster file's keys `vary`. The
+    /// other settings have their defaults.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub varied: BTreeMap<String, String>,
     /// Whether the TCP connections of ordinary nodes go through the simulated network, under
     /// virtual time. Those of a cluster's servers always do.
     #[serde(default, skip_serializing_if = "is_default")]
@@ -269,6 +273,7 @@ impl Plan {
             workload_file: None,
             nodes: (1..=5).map(|number| NodeId::from(format!("n{number}"))).collect(),
             cluster: None,
+            varied: BTreeMap::new(),
             simulates_tcp: false,
             concurrency: 5,
             rate_hz: 5.0,

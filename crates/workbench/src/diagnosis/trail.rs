@@ -65,6 +65,9 @@ pub struct Details {
     states: Option<Text>,
     #[serde(default, skip_serializing)]
     pub(crate) experiment: Option<Text>,
+    /// The varied values of the run, and what happened in replays with their defaults.
+    #[serde(default, skip_serializing)]
+    pub(crate) varied: Option<Text>,
     #[serde(skip)]
     evidence: Vec<EvidenceKind>,
     #[serde(skip)]
@@ -97,6 +100,7 @@ impl Trail {
                 hint: cause.and_then(|cause| cause.hint.clone()),
                 states: story.states.clone(),
                 experiment: None,
+                varied: None,
                 evidence: Vec::new(),
                 claims: story.claims,
                 has_lead: evidence
@@ -370,6 +374,7 @@ impl Trail {
             ("hint", &self.details.hint),
             ("states", &self.details.states),
             ("experiment", &self.details.experiment),
+            ("varied", &self.details.varied),
         ] {
             if let Some(text) = text {
                 value.insert(key, text.to_value());

@@ -7,6 +7,7 @@
 //! - `words`: splits a command into words, and finds shell syntax in it;
 //! - `definition`: what a file says about each node;
 //! - `parse`: reads a file with its expansion, and reports mistakes with line and column;
+//! - `varied`: the settings with several values, and which changes of them are allowed;
 //! - `variables`: the files of the key `env-file`;
 //! - `accepted`: the failures of the test that are harmless;
 //! - `image`: the files that the `prepare` commands have created.
@@ -18,6 +19,7 @@ pub(crate) mod image;
 pub(crate) mod parse;
 pub(crate) mod template;
 pub(crate) mod variables;
+pub(crate) mod varied;
 pub(crate) mod words;
 
 use std::path::{Path, PathBuf};

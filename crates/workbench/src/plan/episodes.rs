@@ -1,13 +1,16 @@
 //! Faults at the events of a cluster's hosts, as a sweep plans them.
 //!
-//! They name no node. The run casts the nodes, because only it knows which one leads.
+//! Their faults name no node. The run casts the nodes, because only it knows which one leads.
 
 use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
 
+use glomers_protocol::NodeId;
 use glomers_world::internal::stalls::CENSUS_CALLS;
 use serde::{Deserialize, Serialize};
+
+use super::cluster_file::varied::Assignment;
 
 /// The attacks that the adversary executes one after another, in place of a tactic.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,6 +43,9 @@ pub(crate) struct Episode {
     pub(crate) has_bare_majority: bool,
     /// How many further writes an absent host misses.
     pub(crate) backlog: u32,
+    /// For a stop that is a step of a rolling upgrade: the host, and the value that it gets.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) change: Option<(NodeId, Assignment)>,
 }
 
 /// What a cluster does while it is attacked.
@@ -244,6 +250,7 @@ impl Episode {
             has_stall: false,
             has_bare_majority: false,
             backlog: 0,
+            change: None,
         }
     }
 
@@ -268,6 +275,9 @@ impl Episode {
 /// A clause. It quotes text from the program, and does not escape it.
 impl fmt::Display for Episode {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some((host, value)) = &self.change {
+            return write!(formatter, "{host} restarts with {value}");
+        }
         let host = if self.role.is_empty() { "node" } else { "host" };
         match &self.phase {
             Phase::Routine => write!(formatter, "a {host} serves requests"),

@@ -224,7 +224,7 @@ impl Plan {
     }
 
     /// `None` also for a regression test whose file has not been read yet.
-    fn cluster_definition(&self) -> Option<Definition> {
+    pub(super) fn cluster_definition(&self) -> Option<Definition> {
         self.cluster.as_ref()?.parse().ok()
     }
 }

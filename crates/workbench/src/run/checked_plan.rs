@@ -37,6 +37,9 @@ pub enum PlanError {
     /// A setting does not apply to this plan, or has an invalid value.
     #[error(transparent)]
     Setting(#[from] SettingError),
+    /// The cluster file does not list one of the [varied](Plan::varied) values.
+    #[error("{0}.")]
+    Varied(String),
     /// The fault script is invalid.
     #[error("the fault script, {0}")]
     Script(#[from] ScriptError),
@@ -98,6 +101,7 @@ impl CheckedPlan {
     pub fn new(plan: Plan) -> Result<Self, PlanError> {
         let definition = workloads::of(&plan)?;
         check_values(&plan)?;
+        plan.check_varied().map_err(PlanError::Varied)?;
         let faults = script::of_plan(&plan)?;
         for (name, value) in plan.settings.entries() {
             find_setting(name, &plan)?.check(value)?;
@@ -180,6 +184,7 @@ impl CheckedPlan {
         }
         self.plan.nodes = cluster.nodes().unwrap_or(self.plan.nodes);
         self.plan.cluster = Some(cluster);
+        self.plan.check_varied().map_err(PlanError::Varied)?;
         self.faults = script::of_plan(&self.plan)?;
         check_addresses(&self.plan, &self.faults).map(|()| self)
     }

@@ -52,6 +52,7 @@ use crate::plan::cluster_file::TEST;
 use crate::plan::cluster_file::definition::{Definition, Driver, Environment, RUN};
 use crate::plan::cluster_file::image::Image;
 use crate::plan::cluster_file::template::Scope;
+use crate::plan::cluster_file::varied::{Assignment, Values, VariedSetting};
 use crate::plan::document::Mistake;
 
 /// Checks a cluster file, and that the programs that it runs on these nodes exist.
@@ -62,17 +63,20 @@ use crate::plan::document::Mistake;
 /// # Panics
 /// If there are more nodes than a [`CheckedPlan`](super::CheckedPlan) with a cluster may have.
 pub fn check(file: &ClusterFile, nodes: &[NodeId]) -> Result<(), Mistake> {
-    let servers = Servers::with_logs(file, nodes, Logs::default())?;
+    let mut servers = Servers::with_logs(file, nodes, Logs::default())?;
     let definition = &servers.definition;
     folders::volumes(file, definition)?;
     for role in &definition.roles {
         command::preparations(file, definition, role)?;
     }
-    for index in 0..servers.hosts.len() {
-        for is_first_start in [true, false] {
-            command::of_host(file, definition, servers.scope(index), is_first_start)?;
+    servers.check_commands()?;
+
+    // A varied value may be a part of a program's path.
+    for VariedSetting { name, values, .. } in servers.definition.varied.clone() {
+        for value in values {
+            servers.start_with(&Values::from([(name.clone(), value)]));
+            servers.check_commands()?;
         }
-        servers.client_command(index)?;
     }
     Ok(())
 }
@@ -83,6 +87,8 @@ pub(crate) struct Servers {
     definition: Definition,
     /// The nodes, followed by the test's host if there is one.
     pub(crate) hosts: Vec<NodeId>,
+    /// The varied values of each host, for its next start.
+    values: Vec<Values>,
     logs: Logs,
     /// The credentials that the logs have as asterisks.
     masked: Secrets,
@@ -107,6 +113,26 @@ impl Servers {
             servers.masked.clone_from(&surroundings.secrets);
         }
         Ok(servers)
+    }
+
+    /// Gives all hosts these values.
+    pub(crate) fn start_with(&mut self, values: &Values) {
+        self.values.fill(values.clone());
+    }
+
+    /// Gives a host another value, from its next start on.
+    pub(crate) fn change(&mut self, index: usize, Assignment { name, value }: &Assignment) {
+        self.values[index].insert(name.clone(), value.clone());
+    }
+
+    fn check_commands(&self) -> Result<(), Mistake> {
+        for index in 0..self.hosts.len() {
+            for is_first_start in [true, false] {
+                command::of_host(&self.file, &self.definition, self.scope(index), is_first_start)?;
+            }
+            self.client_command(index)?;
+        }
+        Ok(())
     }
 
     /// Connects its hosts. With `has_localhost`, the test reaches every port at `localhost`.
@@ -167,10 +193,11 @@ impl Servers {
             return Err(Mistake::new("", 0..0, "the file's hosts are not the nodes of the plan"));
         }
         let test = definition.clients().is_none().then(|| NodeId::from(TEST));
-        let hosts = nodes.iter().cloned().chain(test).collect();
+        let hosts = Vec::from_iter(nodes.iter().cloned().chain(test));
         Ok(Self {
             file: file.clone(),
             definition,
+            values: vec![Values::new(); hosts.len()],
             hosts,
             logs,
             masked: Secrets::default(),
@@ -276,6 +303,7 @@ impl Servers {
             role,
             here: self.file.directory(),
             machine: self.definition.machine,
+            values: &self.values[index],
         }
     }
 

@@ -7,8 +7,10 @@ use glomers_world::Journal;
 
 use super::judge::without_faults;
 use crate::diagnosis::trail::Trail;
-use crate::executor::{Executor, Job};
+use crate::executor::{Executor, Finished, Job};
+use crate::plan::Plan;
 use crate::run::CheckedPlan;
+use crate::text::joined;
 use crate::verdict::Conclusion;
 
 /// A larger run takes too long to replay. Unlike a duration, these limits don't depend on the
@@ -22,8 +24,9 @@ const BYTES_PER_MESSAGE: u64 = 100;
 /// [`Trail::experiment`].
 ///
 /// If the cause is a dropped message, the replay delivers it. If that does not help, or there is no
-/// such message, a second replay omits all faults. The run must have used virtual time, and the
-/// executor must host the same nodes. A replay that is canceled or can't start adds nothing.
+/// such message, a second replay omits all faults. A run of any size also gets a replay for each
+/// [varied](Plan::varied) value. The run must have used virtual time, and the executor must host
+/// the same nodes. A replay that is canceled or can't start adds nothing.
 pub fn run_experiment(conclusion: &mut Conclusion, plan: &CheckedPlan, executor: &Executor<'_>) {
     let mut run = |plan: &CheckedPlan| Some(executor.run(Job::new(plan)).ok()?.conclusion);
     run_experiment_with(conclusion, plan, executor, &mut run);
@@ -32,6 +35,21 @@ pub fn run_experiment(conclusion: &mut Conclusion, plan: &CheckedPlan, executor:
 /// Like [`run_experiment`], for a caller that records the run without faults. The report on a test
 /// program compares with that run, so its size does not matter.
 pub fn run_experiment_with(
+    conclusion: &mut Conclusion,
+    plan: &CheckedPlan,
+    executor: &Executor<'_>,
+    run_without_faults: &mut dyn FnMut(&CheckedPlan) -> Option<Conclusion>,
+) {
+    test_faults(conclusion, plan, executor, run_without_faults);
+    test_values(conclusion, plan, executor);
+    if let Some(trail) = &conclusion.trail
+        && conclusion.results.get("trail").is_some()
+    {
+        conclusion.results.insert("trail", trail.to_value());
+    }
+}
+
+fn test_faults(
     conclusion: &mut Conclusion,
     plan: &CheckedPlan,
     executor: &Executor<'_>,
@@ -61,9 +79,43 @@ pub fn run_experiment_with(
                 .then(|| "Without faults, the same test passes.".into()),
         }
     });
-    if conclusion.results.get("trail").is_some() {
-        conclusion.results.insert("trail", trail.to_value());
+}
+
+/// Replays a failed run once for each varied value that is not its default, with the default.
+fn test_values(conclusion: &mut Conclusion, plan: &CheckedPlan, executor: &Executor<'_>) {
+    let (Some(trail), Some(failure)) = (&mut conclusion.trail, &conclusion.failure) else { return };
+    let values = plan.non_default_values();
+    if values.is_empty() {
+        return;
     }
+
+    let (mut needed, mut unneeded) = (Vec::new(), Vec::new());
+    for value in &values {
+        let mut control = Plan::clone(plan);
+        control.varied.remove(&value.name);
+        // A script may need the value for its deploys.
+        let Ok(control) = CheckedPlan::new(control) else { continue };
+        let Ok(Finished { conclusion: replay, .. }) = executor.run(Job::new(&control)) else {
+            continue;
+        };
+        if replay.validity == Validity::Valid {
+            needed.push(value);
+        } else if replay.failure.is_some_and(|other| failure.is_shown_by(&other)) {
+            unneeded.push(value);
+        }
+    }
+
+    let mut sentences = Vec::new();
+    if needed.len() + unneeded.len() < values.len() {
+        sentences.push(format!("The hosts started with {}.", joined(&values, " and ")));
+    }
+    for (values, result) in [(needed, "passes"), (unneeded, "fails in the same way")] {
+        if !values.is_empty() {
+            let values = joined(values, " or ");
+            sentences.push(format!("With the default instead of {values}, the test {result}."));
+        }
+    }
+    trail.details.varied = Some(sentences.join(" ").into());
 }
 
 /// The traffic of a run, including that of its sockets.

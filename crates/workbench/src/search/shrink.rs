@@ -11,6 +11,7 @@
 //! - Keep only the operations that the finding cites. If that is not enough and the failure is
 //!   late, run shorter versions of the test with other seeds, and continue with an earlier failure
 //!   of the same kind.
+//! - Give the servers the defaults of their varied settings.
 //! - Remove operations, faults, nodes, clients, options and parts of transactions: in random
 //!   samples, and in halves, quarters and single items (Zeller and Hildebrandt's ddmin, 2002).
 //! - Give each gap between two events the shortest round length that still fails.

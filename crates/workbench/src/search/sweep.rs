@@ -6,6 +6,7 @@
 //! - `limits`: what the user has decided; `probe`: what the system has; `promise`: what it must
 //!   survive; `setup`: these together;
 //! - `strategies`: the table of the ways to look for bugs; `turn` and `swarm`: their shared steps;
+//! - `varied`: the values of a cluster file's settings in each seed, and their upgrades;
 //! - `backlog`: the seeds whose failed runs have no verdict yet;
 //! - `behavior`: what a run did, as a set of features, and an estimate of what is still unseen;
 //! - `goals`: the nodes' assertions that must hold in at least one run;
@@ -41,6 +42,7 @@ mod swarm;
 mod table;
 pub(crate) mod tried;
 mod turn;
+mod varied;
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};

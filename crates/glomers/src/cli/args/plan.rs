@@ -148,6 +148,11 @@ pub(crate) struct PlanArguments {
     #[arg(long, value_name = "DATE", value_parser = values::date)]
     date: Option<Date>,
 
+    /// Value of a key `vary` of the cluster file, such as snapshots=20; may be repeated. By
+    /// default, a test has the last value of the list, and each seed of a sweep chooses one.
+    #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
+    vary: Vec<(String, String)>,
+
     /// Revision of the simulation's rules, for rerunning a test of an earlier version.
     #[arg(long, value_name = "NUMBER", hide = true, default_value_t = Plan::REVISION)]
     revision: u32,
@@ -283,6 +288,7 @@ impl PlanArguments {
             message_limit: self.limits.message_limit,
             cpu_limit: self.limits.cpu_limit,
             date: self.date,
+            varied: self.vary.iter().cloned().collect(),
             revision: self.revision,
             ..workload_plan
         })
@@ -342,6 +348,11 @@ fn read_script(path: &Path) -> Result<FaultScript, CliError> {
             Ok(FaultScript::new(text.replace("\r\n", "\n").replace('\r', "\n")))
         }
     }
+}
+
+fn assignment(text: &str) -> Result<(String, String), &'static str> {
+    let (name, value) = text.split_once('=').ok_or("expected NAME=VALUE, such as snapshots=20")?;
+    Ok((name.to_owned(), value.to_owned()))
 }
 
 fn fault_names() -> impl Iterator<Item = &'static str> {

@@ -13,6 +13,7 @@ use glomers_world::internal::PublishedPort;
 
 use super::accepted::{Accepted, Tracing};
 use super::template::Template;
+use super::varied::VariedSetting;
 use crate::plan::cases::{CaseResult, CaseVerdict};
 use crate::plan::document::Mistake;
 
@@ -42,6 +43,8 @@ pub(crate) struct Definition {
     /// In the order of the file. A test is the last role, and its host follows the nodes.
     pub(crate) roles: Vec<Role>,
     pub(crate) driver: Driver,
+    /// The keys `vary`, in the order of the file.
+    pub(crate) varied: Vec<VariedSetting>,
 }
 
 /// Hosts that run the same programs: a table `[host.NAME]`, or `[test]`.
@@ -229,6 +232,15 @@ pub(crate) struct Settings {
     pub(crate) files: Templates,
     pub(crate) environment: Environment,
     pub(crate) ready: Ready,
+}
+
+impl Settings {
+    /// The texts that are expanded again for each start of the server.
+    pub(super) fn of_start(&self) -> impl Iterator<Item = &Template> {
+        let commands = self.run.iter().chain(&self.bootstrap).map(|command| &command.line);
+        let directory = self.environment.directory.iter().map(|(path, _)| path);
+        commands.chain(self.environment.variables.values()).chain(directory)
+    }
 }
 
 /// A command line, with its position in the file.

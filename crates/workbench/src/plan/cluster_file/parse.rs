@@ -1,12 +1,14 @@
 //! Parses a cluster file, and reports the first mistake with its line and column.
 //!
 //! This file reads the document and its values. `roles` reads the hosts, `servers` their programs,
-//! and `drivers` the client or the test. `expansion` first adds the keys of built-ins.
+//! `varied` their settings with several values, and `drivers` the client or the test. `expansion`
+//! first adds the keys of built-ins.
 
 mod drivers;
 mod expansion;
 mod roles;
 mod servers;
+mod varied;
 
 use std::ops::Range;
 use std::path::Path;
@@ -18,7 +20,8 @@ use toml::de::{DeTable, DeValue};
 
 pub use self::roles::{is_reserved_name, port_pair};
 use super::definition::{Command, Definition, Environment, STATE, TASK_TIMEOUT, Templates};
-use super::template::{NamedRole, Scope, Template};
+use super::template::{NamedRole, Names, Scope, Template};
+use super::varied::VariedSetting;
 use super::words::{ShellSyntax, Split, SyntaxKind};
 use crate::plan::date::{self, Date};
 use crate::plan::document::{Item, Mistake, advice, entries};
@@ -47,7 +50,8 @@ pub(super) fn definition(text: &str, expansion: &str) -> Result<Definition, Mist
         .map_err(|error| Mistake::new(text, error.span().unwrap_or_default(), error.message()))?
         .into_inner();
     expansion::add(&mut document, text, expansion)?;
-    Reader { text, has_roles: true, roles: Vec::new(), nodes: Vec::new() }.definition(&document)
+    Reader { text, has_roles: true, roles: Vec::new(), nodes: Vec::new(), varied: Vec::new() }
+        .definition(&document)
 }
 
 struct Reader<'a> {
@@ -57,6 +61,7 @@ struct Reader<'a> {
     /// Empty without roles, as is `nodes`.
     roles: Vec<NamedRole>,
     nodes: Vec<NodeId>,
+    varied: Vec<VariedSetting>,
 }
 
 impl Reader<'_> {
@@ -75,6 +80,7 @@ impl Reader<'_> {
         let tables = document.get(hosts).map(|value| self.table(value)).transpose()?;
         let tables = tables.filter(|tables| !tables.is_empty());
         let tables = tables.ok_or_else(|| self.missing(&format!("[{hosts}.NAME]")))?;
+        self.declare_varied(tables)?;
         let mut roles =
             if self.has_roles { self.roles(tables)? } else { vec![self.only_role(tables)?] };
         let driver = self.driver(document, &mut roles)?;
@@ -90,8 +96,10 @@ impl Reader<'_> {
             return Err(self.error(volumes.span(), "`volumes` needs `version = 4`"));
         }
         let volumes = volumes.map(|value| self.names(value)).transpose()?.unwrap_or_default();
-        let nodes = self.has_roles.then_some(self.nodes);
-        Ok(Definition { date, machine, is_isolated, volumes, ports, nodes, roles, driver })
+        let (nodes, varied) = (self.has_roles.then(|| self.nodes.clone()), self.varied.clone());
+        let definition =
+            Definition { date, machine, is_isolated, volumes, ports, nodes, roles, driver, varied };
+        self.check_varied(&definition).map(|()| definition)
     }
 
     fn version(&self, document: &DeTable<'_>) -> Result<i64, Mistake> {
@@ -186,7 +194,8 @@ impl Reader<'_> {
     }
 
     fn template(&self, value: &Item<'_>) -> Result<Template, Mistake> {
-        Template::parse(self.string(value)?, &self.roles).map_err(|error| {
+        let names = Names { roles: &self.roles, varied: &self.varied };
+        Template::parse(self.string(value)?, names).map_err(|error| {
             // Escape sequences shift the offsets in a string, so search the source.
             let start =
                 value.span().start + self.text[value.span()].find(&error.found).unwrap_or(0);
@@ -247,6 +256,9 @@ impl Reader<'_> {
                 name if known.contains(&name) => continue,
                 "server" if known.contains(&"host") => {
                     "for a role, write [host.NAME] with a `count` instead of [server.NAME]".into()
+                }
+                name @ ("vary" | "rolling") => {
+                    format!("`{name}` belongs in the table of a server, beside its key `run`")
                 }
                 name => format!("`{name}` is not a key of {what}. {}", advice(name, known)),
             };

@@ -10,6 +10,7 @@ use glomers_protocol::NodeId;
 use glomers_world::MachineModel;
 use glomers_world::internal::plain_path;
 
+use super::varied::{Values, VariedSetting};
 use super::words::{Split, Splitter};
 use crate::plan::document::advice;
 
@@ -25,6 +26,8 @@ const PLACEHOLDERS: [(&str, Placeholder); 8] = [
     ("here", Placeholder::Here),
 ];
 
+static DEFAULTS: Values = Values::new();
+
 /// A text with placeholders.
 #[derive(Debug, Clone)]
 pub(crate) struct Template(Vec<Piece>);
@@ -34,6 +37,11 @@ enum Piece {
     /// A text, and its byte offset in the template.
     Text(String, usize),
     Value(Placeholder),
+    /// The value of a key `vary`.
+    Varied {
+        name: String,
+        default: String,
+    },
     /// A text that is repeated for each node, or for each other node.
     List {
         includes_self: bool,
@@ -67,12 +75,14 @@ pub(crate) struct Scope<'a> {
     pub(crate) here: &'a Path,
     /// It decides the nodes' addresses.
     pub(crate) machine: MachineModel,
+    pub(crate) values: &'a Values,
 }
 
 impl Scope<'_> {
     /// The scope of a [constant](Template::is_constant) template.
     pub(crate) fn without_nodes(here: &Path) -> Scope<'_> {
-        Scope { nodes: &[], index: 0, role: &(0..0), here, machine: MachineModel::Private }
+        let machine = MachineModel::Private;
+        Scope { nodes: &[], index: 0, role: &(0..0), here, machine, values: &DEFAULTS }
     }
 
     /// The indices of the nodes with its role.
@@ -84,6 +94,13 @@ impl Scope<'_> {
 /// The name of a role, and the indices of its hosts.
 pub(super) type NamedRole = (String, Range<usize>);
 
+/// What a file has declared, and its templates may refer to.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Names<'a> {
+    pub(super) roles: &'a [NamedRole],
+    pub(super) varied: &'a [VariedSetting],
+}
+
 /// A mistake in a template.
 #[derive(Debug)]
 pub(super) struct TemplateError {
@@ -93,8 +110,8 @@ pub(super) struct TemplateError {
 }
 
 impl Template {
-    pub(super) fn parse(text: &str, roles: &[NamedRole]) -> Result<Self, TemplateError> {
-        Self::parse_until(text, &mut &*text, None, roles)
+    pub(super) fn parse(text: &str, names: Names<'_>) -> Result<Self, TemplateError> {
+        Self::parse_until(text, &mut &*text, None, names)
     }
 
     /// Consumes `rest`, the end of `whole`, up to the brace that closes `list` if there is one.
@@ -102,7 +119,7 @@ impl Template {
         whole: &str,
         rest: &mut &str,
         list: Option<&str>,
-        roles: &[NamedRole],
+        names: Names<'_>,
     ) -> Result<Self, TemplateError> {
         let (mut pieces, mut text, mut depth) = (Vec::new(), String::new(), 0_usize);
         let mut offset = whole.len() - rest.len();
@@ -112,7 +129,7 @@ impl Template {
                 *rest = after;
                 pieces.push(Piece::Text(std::mem::take(&mut text), offset));
                 offset = whole.len() - rest.len();
-            } else if let Some(piece) = Piece::parse(whole, rest, text.ends_with('$'), list, roles)?
+            } else if let Some(piece) = Piece::parse(whole, rest, text.ends_with('$'), list, names)?
             {
                 pieces.extend([Piece::Text(std::mem::take(&mut text), offset), piece]);
                 offset = whole.len() - rest.len();
@@ -140,6 +157,15 @@ impl Template {
         self.0
             .iter()
             .all(|piece| matches!(piece, Piece::Text(..) | Piece::Value(Placeholder::Here)))
+    }
+
+    /// Whether it has the placeholder of this key `vary`.
+    pub(super) fn uses(&self, setting: &str) -> bool {
+        self.0.iter().any(|piece| match piece {
+            Piece::Varied { name, .. } => name == setting,
+            Piece::List { item, .. } => item.uses(setting),
+            Piece::Text(..) | Piece::Value(_) => false,
+        })
     }
 
     /// The text, with the placeholders replaced.
@@ -176,6 +202,9 @@ impl Template {
             match piece {
                 Piece::Text(text, offset) => output(text, Some(*offset)),
                 Piece::Value(placeholder) => output(&placeholder.value(scope), None),
+                Piece::Varied { name, default } => {
+                    output(scope.values.get(name).unwrap_or(default), None);
+                }
                 Piece::List { includes_self, role, item } => {
                     let scope = Scope { role: role.as_ref().unwrap_or(scope.role), ..scope };
                     let is_separated = matches!(item.0.last(),
@@ -221,16 +250,22 @@ impl Piece {
         rest: &mut &str,
         is_after_dollar: bool,
         list: Option<&str>,
-        roles: &[NamedRole],
+        names: Names<'_>,
     ) -> Result<Option<Self>, TemplateError> {
         if is_after_dollar {
             return Ok(None);
         }
         if let Some((word, after)) = enclosed(rest, "{", "}") {
             *rest = after;
+            if let Some(setting) = names.varied.iter().find(|setting| setting.name == word) {
+                let default = setting.default_value().to_owned();
+                return Ok(Some(Self::Varied { name: word.to_owned(), default }));
+            }
             let known = PLACEHOLDERS.iter().find(|(name, _)| *name == word);
             let (_, placeholder) = known.ok_or_else(|| {
-                let advice = advice(word, &PLACEHOLDERS.map(|(name, _)| name));
+                let mut known = PLACEHOLDERS.map(|(name, _)| name).to_vec();
+                known.extend(names.varied.iter().map(|setting| setting.name.as_str()));
+                let advice = advice(word, &known);
                 let problem = format!(
                     "is not a placeholder. {advice} For literal braces, write {{{{{word}}}}}."
                 );
@@ -239,6 +274,7 @@ impl Piece {
             return Ok(Some(Self::Value(*placeholder)));
         }
         // Without roles, `{each word:` is ordinary text.
+        let roles = names.roles;
         let start = list_start(rest).filter(|(_, role)| role.is_none() || !roles.is_empty());
         let Some((start, role)) = start else { return Ok(None) };
         let role = role.map(|name| match find_role(name, roles) {
@@ -250,7 +286,7 @@ impl Piece {
             return Err(error(outer, "can't contain another list of nodes"));
         }
         *rest = &rest[start.len()..];
-        let item = Template::parse_until(whole, rest, Some(start), roles)?;
+        let item = Template::parse_until(whole, rest, Some(start), names)?;
         Ok(Some(Self::List { includes_self: start.starts_with("{each"), role, item }))
     }
 }
@@ -272,6 +308,18 @@ impl Placeholder {
             Self::Here => plain_path::encode(here),
         }
     }
+}
+
+/// Why a key `vary` can't have this name.
+pub(super) fn placeholder_name_problem(name: &str) -> Option<String> {
+    let is_built_in = PLACEHOLDERS.iter().any(|(known, _)| *known == name);
+    if is_built_in || matches!(name, "each" | "others") {
+        return Some(format!("{{{name}}} is a built-in placeholder. Choose another name."));
+    }
+    let is_word = enclosed(&format!("{{{name}}}"), "{", "}").is_some_and(|(word, _)| word == name);
+    let problem = "the name becomes a placeholder, so it must begin with a lowercase letter, and \
+        may contain only those, `-` and `_`";
+    (!is_word).then(|| problem.to_owned())
 }
 
 /// The index of the role with this name, or else the problem.

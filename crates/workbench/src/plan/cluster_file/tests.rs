@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use super::template::{Scope, Template};
+use super::template::{Names, Scope, Template};
 use super::*;
 use crate::plan::{Plan, numbered_nodes};
 
@@ -18,7 +18,7 @@ fn on_second_node<T>(text: &str, expand: impl Fn(&Template, Scope<'_>) -> T) -> 
         role: &(0..3),
         ..Scope::without_nodes(Path::new("/my files"))
     };
-    expand(&Template::parse(text, &[]).expect("the template is valid"), scope)
+    expand(&Template::parse(text, Names::default()).expect("the template is valid"), scope)
 }
 
 #[test]
@@ -270,4 +270,40 @@ fn the_keys_of_a_file_override_those_of_its_expansion() {
     // A mistake in the expansion is at the line of its runner, and none is read without one.
     assert_eq!(parse::definition(text, expansion).unwrap_err().line, 9);
     assert_eq!(parse::definition(text, "").unwrap_err().line, 3);
+}
+
+#[test]
+fn a_mistake_in_a_varied_setting_names_its_cause() {
+    for (keys, expected) in [
+        ("vary = [1]", "expected a name, as in vary.size"),
+        ("vary.size = []", "a list of values that ends with the default, found []"),
+        ("vary.size = 20", "a list of values that ends with the default, found 20"),
+        ("vary.size = [[1], 2]", "a string, a number, true or false, found [1]"),
+        ("vary.size = [1, '1']", "the list already has `1`"),
+        ("vary.size = ['{here}/a']", "a value without placeholders"),
+        ("vary.sizes = [1]", "`{size}` is not a placeholder. Did you mean `sizes`?"),
+        ("vary.size = [1]\nvary.batch = [1]", "`vary.batch` has no effect"),
+        ("vary.count = [1]", "{count} is a built-in placeholder"),
+        ("vary.v2 = [1]", "may contain only those"),
+        ("vary.size = [1]\n[server.b]\nvary.size = [2]", "an earlier server also has"),
+        ("vary.size = [1]\nprepare = 'init {size}'", "its only placeholder is {here}"),
+        ("vary.size = [1]\nfirst.vary.size = [2]", "belongs in the table of a server"),
+        ("rolling.size = 'upgrade'", "needs the key `vary.size`"),
+        ("vary.size = [1, 2]\nrolling.size = true", "expected \"upgrade\", \"rollback\" or"),
+        ("vary.size = [1]\nrolling.size = 'upgrade'", "needs a second value"),
+        ("vary.size = ['a b', 2]\nrolling.size = 'upgrade'", "one word of a fault script"),
+        ("vary.size = [1, 2]\nrolling.size = 'upgrade'\nfiles.a = '{size}'", "written only once"),
+    ] {
+        let mistake = parse(&format!("[server.a]\nrun = 'a {{size}}'\n{keys}")).expect_err(keys);
+        assert!(mistake.problem.contains(expected), "{keys}: {mistake}");
+    }
+
+    let host = "version = 4\n[host.a]\nrun = 'a {size}'\nvary.size = [1, 2]";
+    for (rest, expected) in [
+        ("[test]\nrun = 't'", "`vary` needs a table [client]"),
+        ("rolling.size = 'upgrade'\nfaults = false\n[client]\nrun = 'c'", "must allow `kill`"),
+    ] {
+        let mistake = parse::definition(&format!("{host}\n{rest}"), "").expect_err(rest);
+        assert!(mistake.problem.contains(expected), "{rest}: {mistake}");
+    }
 }

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::host::State;
 use super::{Cluster, Hosting};
 use crate::plan::cluster_file::definition::SETUP;
+use crate::plan::cluster_file::varied::Assignment;
 use crate::plan::{Behavior, Kind, Plan};
 use crate::run::servers::Servers;
 
@@ -46,6 +47,7 @@ impl Cluster {
         }
         let mut servers = Servers::new(file, &plan.nodes, world)?;
         servers.has_deploys = has_deploys;
+        servers.start_with(&plan.varied);
         let mut options = TcpOptions::new(servers.hosts.clone());
         options.exempts_clients = plan.drivers().is_empty();
         servers.enable_tcp(options, plan.has(Behavior::FORWARDED_LOCALHOST), world);
@@ -56,6 +58,11 @@ impl Cluster {
     /// The cluster file's commands. Only a host of the kind [`Kind::Node`] has none.
     pub(crate) fn servers(&self) -> &Servers {
         self.real_servers.as_ref().expect("the plan has a cluster file")
+    }
+
+    /// Gives a host another varied value, from its next start on.
+    pub(crate) fn change_value(&mut self, node: usize, change: &Assignment) {
+        self.real_servers.as_mut().expect("the plan has a cluster file").change(node, change);
     }
 
     /// Asks a host to run its `setup` command. The launcher announces the outcome in its log.

@@ -26,6 +26,7 @@ use super::links::BadLinks;
 use super::stages::Stages;
 use super::watcher::{LONGEST_STALL, MARGIN, Moment, Watcher};
 use super::{FaultContext, InjectionId, REACTION_TIME};
+use crate::plan::cluster_file::varied::Rollout;
 use crate::plan::episodes::{Episode, Episodes, Outcome, Phase, Point};
 use crate::plan::{Plan, PlannedHost};
 use crate::workloads::generator::{Aim, Wanted};
@@ -57,6 +58,7 @@ pub(super) struct EpisodeRunner {
     /// The active faults, each with the hosts that it keeps away.
     active: Vec<(InjectionId, Vec<NodeId>)>,
     command: Option<(String, NodeId)>,
+    rollout: Rollout,
     is_silent: bool,
     endpoints: Vec<NodeId>,
     /// How many of them serve clients without faults. Followers may turn clients away.
@@ -95,6 +97,7 @@ impl EpisodeRunner {
             not_before: Time::ZERO + plan.nemesis_delay,
             active: Vec::new(),
             command: None,
+            rollout: Rollout::of(plan)?,
             is_silent: false,
             serving_count: endpoints.len(),
             endpoints,
@@ -230,6 +233,18 @@ impl EpisodeRunner {
         };
         self.steps = Stages::new([]);
         self.outcomes.push(Outcome { after_index: self.last_index, ..Outcome::default() });
+        if let Some((host, value)) = &episode.change {
+            // A shrink may have dropped the episodes that made this change a supported one.
+            if self.rollout.change(host, value).is_ok() {
+                self.participants = Participants { hosts: vec![host.clone()] };
+                self.prepend(vec![
+                    Step::Stop(host.clone()),
+                    Step::Await(Progress::Task),
+                    Step::Strike,
+                ]);
+            }
+            return;
+        }
         let has_role = |index: usize| self.hosts[index].role == episode.role;
         let leader = self.traffic.borrow().coordinator(has_role).0;
         let followers = (0..self.nodes.len()).filter(|it| has_role(*it) && *it != leader);
@@ -260,7 +275,10 @@ impl EpisodeRunner {
             }
             Step::Cut(hosts) => self.begin(id, cut(&hosts), hosts),
             Step::Pause(hosts) => self.begin(id, Fault::Pause(hosts.clone()), hosts),
-            Step::Stop(host) => self.begin(id, Fault::Deploy(vec![host.clone()]), vec![host]),
+            Step::Stop(host) => {
+                let change = self.episode().change.clone().map(|(_, value)| value);
+                self.begin(id, Fault::Deploy(vec![host.clone()], change), vec![host]);
+            }
             Step::Return(hosts) => self.end(|away| away.iter().any(|it| hosts.contains(it))),
             Step::Begin(fault) => self.begin(id, fault, Vec::new()),
             Step::Release => self.end(<[_]>::is_empty),

@@ -21,6 +21,7 @@ use super::links::BadLinks;
 use super::rules::{Label, NthMessage, Observed, OneMessage};
 use super::{FaultContext, Step, command_entry};
 use crate::plan::Behavior;
+use crate::plan::cluster_file::varied::Assignment;
 use crate::plan::span::Span;
 use crate::run::account::Effect;
 use crate::run::cluster::DiskFault;
@@ -56,7 +57,8 @@ pub(crate) enum Fault {
     /// One TCP connection is reset or held.
     Connection(ConnectionFault),
     /// The servers of these nodes get SIGTERM, and restart when they exit or the fault ends.
-    Deploy(Vec<NodeId>),
+    /// From then on, they have any varied value that it assigns.
+    Deploy(Vec<NodeId>, Option<Assignment>),
     /// These nodes are dead.
     Kill(Vec<NodeId>),
     /// These nodes are paused.
@@ -88,7 +90,7 @@ impl Fault {
             Self::Disk(fault, _) => fault.name(),
             Self::Reset { .. } => "reset",
             Self::Connection(fault) => fault.name(),
-            Self::Deploy(_) => "deploy",
+            Self::Deploy(..) => "deploy",
             Self::Kill(_) => "kill",
             Self::Pause(_) => "pause",
             Self::Stall { .. } => "stall",
@@ -101,7 +103,7 @@ impl Fault {
     pub(super) fn permission(&self) -> &'static str {
         match self {
             Self::Hold { .. } => "slow",
-            Self::Deploy(_) => "kill",
+            Self::Deploy(..) => "kill",
             _ => self.name(),
         }
     }
@@ -114,7 +116,7 @@ impl Fault {
     /// Whether a request may fail or wait for as long as it is active. A deploy stays active for
     /// its whole grace period, even if its hosts are back.
     pub(super) fn may_fail_requests(&self) -> bool {
-        !matches!(self, Self::Deploy(_) | Self::Skew { .. } | Self::Duplicate { .. })
+        !matches!(self, Self::Deploy(..) | Self::Skew { .. } | Self::Duplicate { .. })
     }
 
     /// Whether it is an operator command, which can't be healed.
@@ -139,7 +141,7 @@ impl Fault {
             Self::Slow { nodes, .. }
             | Self::Skew { nodes, .. }
             | Self::Disk(_, nodes)
-            | Self::Deploy(nodes)
+            | Self::Deploy(nodes, _)
             | Self::Kill(nodes)
             | Self::Pause(nodes) => has_others(nodes),
             Self::Reset { nodes, peers } => {
@@ -246,9 +248,12 @@ impl Fault {
                 installed = rule;
                 (None, result.unwrap_or_else(|| Value::keyword(NO_EFFECT)))
             }
-            Self::Deploy(nodes) => {
-                let label = Label(format!("a deploy sends SIGTERM to {}", listed(nodes)));
-                let result = each_node(context, nodes, |it, node| terminate(it, node, &has_hit));
+            Self::Deploy(nodes, change) => {
+                let change = change.as_ref();
+                let of_value = change.map(|change| format!(" of {change}")).unwrap_or_default();
+                let label = Label(format!("a deploy{of_value} sends SIGTERM to {}", listed(nodes)));
+                let result =
+                    each_node(context, nodes, |it, node| terminate(it, node, change, &has_hit));
                 (Some(Box::new(label)), result)
             }
             Self::Kill(nodes) => {
@@ -290,7 +295,7 @@ impl Fault {
             Self::Join(node) | Self::Leave(node) => {
                 context.cluster.is_changing(node).then_some(Effect::Hit)
             }
-            Self::Kill(_) | Self::Deploy(_) | Self::Stall { .. } | Self::Run { .. } => None,
+            Self::Kill(_) | Self::Deploy(..) | Self::Stall { .. } | Self::Run { .. } => None,
         };
         let without_hit = without_hit.unwrap_or(Effect::NoTarget);
         let f = match self {
@@ -405,7 +410,7 @@ impl Injection {
                         skew(context, nodes, -offset_ns, "restored")
                     }
                     Fault::Disk(fault, nodes) => repair_disks(context, *fault, nodes, &free),
-                    Fault::Deploy(nodes) => each_node(context, nodes, end_grace_period),
+                    Fault::Deploy(nodes, _) => each_node(context, nodes, end_grace_period),
                     Fault::Connection(_) | Fault::Reset { .. } | Fault::Run { .. }
                         if !self.has_hit.get() =>
                     {

@@ -7,6 +7,7 @@ use glomers_protocol::NodeId;
 
 use super::FaultContext;
 use crate::plan::Behavior;
+use crate::plan::cluster_file::varied::Assignment;
 use crate::run::cluster::DiskFault;
 
 /// The history's result for a fault that affected no sync or connection.
@@ -123,8 +124,13 @@ pub(super) fn repair_disks(
 pub(super) fn terminate(
     context: &mut FaultContext<'_>,
     index: usize,
+    change: Option<&Assignment>,
     has_hit: &Cell<bool>,
 ) -> &'static str {
+    // A host that is down gets the value too, so the script alone decides which values it has.
+    if let Some(change) = change {
+        context.cluster.change_value(index, change);
+    }
     if !context.cluster.terminate(context.world, index) {
         return "not-running";
     }

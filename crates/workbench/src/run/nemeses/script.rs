@@ -32,6 +32,7 @@ pub(super) use run::{Request, ScriptRun};
 use super::fault::Fault;
 use super::links::BadLinks;
 use super::rules::NthMessage;
+use crate::plan::cluster_file::varied::Rollout;
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, Plan};
 use crate::run::cluster::DiskFault;
@@ -117,6 +118,8 @@ Faults
                               ends, or the client gives up waiting
   deploy api                  send SIGTERM to these servers, and restart them
                               when they exit; kill them when the fault ends
+  deploy db-1 with program=v2 the same, and restart them with this value of
+                              `vary.program`, if `rolling.program` allows it
   run compact on db-1         run the command `operator.compact` of the cluster
                               file; the fault ends when the command does
   n4 joins                    add a new node to the cluster
@@ -146,17 +149,20 @@ pub(crate) fn statements(
     script: &FaultScript,
     nodes: &[NodeId],
 ) -> Result<Vec<Statement>, ScriptError> {
-    parse::statements(script.text(), nodes, &[], None)
+    parse::statements(script.text(), nodes, &[], None, None)
 }
 
 /// The statements of a plan's script.
 pub(crate) fn of_plan(plan: &Plan) -> Result<Vec<Statement>, ScriptError> {
-    plan.nemesis_script.as_ref().map_or(Ok(Vec::new()), |script| in_plan(script.text(), plan))
+    let Some(script) = &plan.nemesis_script else { return Ok(Vec::new()) };
+    let (drivers, commands) = (plan.drivers(), plan.operator_commands());
+    parse::statements(script.text(), &plan.nodes, &drivers, commands.as_deref(), Rollout::of(plan))
 }
 
 /// The statements of a script that may name any host of a plan.
 pub(crate) fn in_plan(text: &str, plan: &Plan) -> Result<Vec<Statement>, ScriptError> {
-    parse::statements(text, &plan.nodes, &plan.drivers(), plan.operator_commands().as_deref())
+    let (drivers, commands) = (plan.drivers(), plan.operator_commands());
+    parse::statements(text, &plan.nodes, &drivers, commands.as_deref(), None)
 }
 
 /// Statements as text, each with its time. Those that wait for a trigger have the time 0.
@@ -356,7 +362,10 @@ impl fmt::Display for Fault {
                 write!(formatter, "reset {} from {}", list(nodes), list(peers))
             }
             Self::Connection(fault) => fault.fmt(formatter),
-            Self::Deploy(nodes) => write!(formatter, "deploy {}", list(nodes)),
+            Self::Deploy(nodes, None) => write!(formatter, "deploy {}", list(nodes)),
+            Self::Deploy(nodes, Some(change)) => {
+                write!(formatter, "deploy {} with {change}", list(nodes))
+            }
             Self::Kill(nodes) => write!(formatter, "kill {}", list(nodes)),
             Self::Pause(nodes) => write!(formatter, "pause {}", list(nodes)),
             Self::Stall { node, site: Site { point, hit, stores, is_of_worker } } => {

@@ -40,7 +40,7 @@ impl Runner<'_> {
             self.world.set_date(date.unix_time());
         }
         let mut faults = self.plan.faults().iter();
-        let has_deploys = faults.any(|it| matches!(it.fault, Some(Fault::Deploy(_))))
+        let has_deploys = faults.any(|it| matches!(it.fault, Some(Fault::Deploy(..))))
             || self.plan.has(Behavior::STOPPABLE_SERVERS) && !self.plan.has_test()
             || self.plan.has(Behavior::ALWAYS_STOPPABLE);
         self.cluster.configure(&self.plan, has_deploys, &mut self.world)?;

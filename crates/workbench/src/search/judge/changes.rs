@@ -132,7 +132,7 @@ impl FailedRun<'_> {
             Some(
                 Fault::Kill(hosts)
                 | Fault::Pause(hosts)
-                | Fault::Deploy(hosts)
+                | Fault::Deploy(hosts, _)
                 | Fault::Reset { nodes: hosts, .. },
             ) => hosts.contains(&entry.src) || hosts.contains(&entry.dest),
             _ => false,

@@ -46,6 +46,7 @@ pub(super) const PASSES: &[Pass] = &[
     Pass { name: "last stalls", seeds: SAME_DELAYS, next: last_stalls },
     Pass { name: "halves", seeds: SAME_DELAYS, next: halves },
     Pass { name: "finding", seeds: OTHER_DELAYS, next: finding },
+    Pass { name: "varied values", seeds: OTHER_DELAYS, next: varied_values },
     Pass { name: "bystanders", seeds: SAME_DELAYS, next: bystanders },
     Pass { name: "beginning", seeds: SAME_DELAYS, next: beginning },
     Pass { name: "other nodes", seeds: SAME_DELAYS, next: other_nodes },
@@ -378,6 +379,15 @@ fn settings(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     let names: Vec<String> = run.plan.settings.names().map(str::to_owned).collect();
     let index = position.previous_index(names.len())?;
     run.plan.settings = run.plan.settings.without(|other| other == names[index]);
+    Some(run)
+}
+
+/// Resets the varied values of a cluster file to their defaults.
+fn varied_values(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
+    let mut run = smallest.scenario.clone();
+    let index = position.previous_index(run.plan.varied.len())?;
+    let name = run.plan.varied.keys().nth(index)?.clone();
+    run.plan.varied.remove(&name);
     Some(run)
 }
 

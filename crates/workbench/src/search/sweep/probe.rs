@@ -24,6 +24,7 @@ use self::sample::{Sample, is_broken};
 pub(super) use self::subject::PhasePoints;
 pub use self::subject::Subject;
 use super::limits::Limits;
+use super::varied;
 use crate::executor::{ExecuteError, Executor, Finished, Job};
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, KillStorage, Load, Plan};
@@ -47,6 +48,7 @@ const RATE_HZ: f64 = 4.0;
 /// # Errors
 /// [`ProbeError`].
 pub fn probe(plan: &Plan, limits: &Limits, executor: &Executor<'_>) -> Result<Subject, ProbeError> {
+    let plan = &varied::for_probe(plan, limits);
     let names_crashes = DISK_ERRORS.into_iter().chain([KILL]).any(|it| plan.has_fault(it));
     let restarts = limits.adds_faults() || limits.swarm.faults && names_crashes;
     let may_stall = limits.stalls_ruled_out_by.is_none() || plan.has_fault(STALL);

@@ -127,7 +127,7 @@ impl Table {
             incomplete: subject.phases.iter().filter(|phase| !phase.is_whole).count(),
             ..EpisodeResult::default()
         };
-        for (episode, outcome) in list.iter().zip(outcomes) {
+        for (episode, outcome) in list.iter().zip(outcomes).filter(|it| it.0.change.is_none()) {
             let index = all.iter().position(|it| *it == episode);
             if outcome.is_reached == Some(true) {
                 result.tried.extend(index);

@@ -7,7 +7,7 @@ use glomers_node::Random;
 
 use super::limits::Swarm;
 use super::setup::Setup;
-use super::{promise, swarm};
+use super::{promise, swarm, varied};
 use crate::plan::service::PROBE_SEED;
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, KillStorage, Plan};
@@ -89,7 +89,12 @@ impl Turn<'_> {
     /// The unchecked plan of a draft, and its description.
     pub(super) fn expand(&self, draft: &Draft) -> (Plan, String) {
         match draft {
-            Draft::Random(plan, variation) => (Plan::clone(plan), variation.clone()),
+            Draft::Random(plan, variation) => {
+                let mut plan = Plan::clone(plan);
+                let values = varied::choose(&mut plan, &self.setup.limits);
+                let choices = [variation].into_iter().chain(&values).filter(|it| !it.is_empty());
+                (plan, joined(choices, ", "))
+            }
             Draft::Planned(_, trial) => {
                 (self.setup.plan_of(trial, self.seed_of(trial)), trial.to_string())
             }

@@ -7,7 +7,7 @@ use glomers_check::{Finding, FindingKind, RemarkKind};
 use glomers_protocol::{NodeId, text};
 use glomers_workbench::diagnosis::EvidenceKind;
 use glomers_workbench::diagnosis::trail::{Step, Trail};
-use glomers_workbench::internal::Policy;
+use glomers_workbench::internal::{Policy, needed_values};
 
 use super::full::{self, sections};
 use super::steps::{self, Line, omitted};
@@ -21,6 +21,7 @@ const ROWS: usize = 22;
 const HEADLINE_ROWS: usize = 6;
 const CAUSE_ROWS: usize = 4;
 const STATES_ROWS: usize = 2;
+const VALUES_ROWS: usize = 3;
 const EXPERIMENT_ROWS: usize = 2;
 const HINT_ROWS: usize = 3;
 const DETAILS_ROWS: usize = 9;
@@ -233,7 +234,8 @@ impl Screen {
         self.keeping(kept, |screen| screen.cause(trail)) + &self.steps(report)
     }
 
-    /// The cause, or else the facts that were established; then the nodes' published states.
+    /// The cause, or else the facts that were established; then the nodes' published states, and
+    /// the varied values that the failure needs.
     fn cause(&mut self, trail: Option<&Trail>) -> String {
         let Some(trail) = trail else { return String::new() };
         let states = trail.states().map(ToString::to_string);
@@ -241,7 +243,8 @@ impl Screen {
         facts.retain(|fact| Some(fact) != states.as_ref());
         let cause = trail.cause().map_or_else(|| facts.join(" "), ToString::to_string);
         let cause = if cause.is_empty() { cause } else { self.clipped(&cause, "", "", CAUSE_ROWS) };
-        cause + &self.whole(states, "", STATES_ROWS)
+        let values = needed_values(trail).map(ToString::to_string);
+        cause + &self.whole(states, "", STATES_ROWS) + &self.whole(values, "", VALUES_ROWS)
     }
 
     /// The beginning and the end of a long text, such as a node's last output. A stack trace has

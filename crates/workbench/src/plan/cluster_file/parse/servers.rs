@@ -8,7 +8,7 @@ use super::{Reader, integer};
 use crate::plan::cluster_file::definition::{Command, Ready, Server, Settings};
 use crate::plan::document::{Item, Key, Mistake, entries};
 
-pub(super) const SERVER_KEYS: [&str; 10] = [
+pub(super) const SERVER_KEYS: [&str; 12] = [
     "run",
     "bootstrap",
     "files",
@@ -19,6 +19,8 @@ pub(super) const SERVER_KEYS: [&str; 10] = [
     "prepare",
     "unprivileged",
     "env-file",
+    "vary",
+    "rolling",
 ];
 /// The keys that `first` may override.
 const FIRST_KEYS: &[&str] = SERVER_KEYS.split_at(6).0;

@@ -148,7 +148,7 @@ fn random_fault(plan: &CheckedPlan, name: &str, request: &Value, result: &Value)
         | Fault::Duplicate { .. }
         | Fault::Reorder { .. }
         | Fault::Connection(_)
-        | Fault::Deploy(_)
+        | Fault::Deploy(..)
         | Fault::Stall { .. }
         | Fault::Run { .. }
         | Fault::OneMessage { .. } => {}

@@ -12,6 +12,7 @@ use super::super::links::BadLinks;
 use super::super::rules::NthMessage;
 use super::words::{Word, sentences};
 use super::{ScriptError, Start, Statement, Trigger, TriggerEvent};
+use crate::plan::cluster_file::varied::{Assignment, Rollout};
 use crate::plan::span::Span;
 use crate::plan::{OperatorCommand, name_problem};
 use crate::run::cluster::DiskFault;
@@ -20,11 +21,13 @@ use crate::run::requests::Selector;
 const FAULTS: &str = "cut, lose, slow, delay, hold, duplicate, reorder, kill, pause, skew, stall, \
     fail, reset, deploy, run, `NODE joins`, `NODE leaves` or heal";
 
+/// With a `rollout`, the text must be a whole script.
 pub(super) fn statements(
     text: &str,
     nodes: &[NodeId],
     drivers: &[NodeId],
     commands: Option<&[OperatorCommand]>,
+    mut rollout: Option<Rollout>,
 ) -> Result<Vec<Statement>, ScriptError> {
     let mut statements = Vec::new();
     let mut latest: Option<(Duration, usize)> = None;
@@ -49,6 +52,16 @@ pub(super) fn statements(
         }
         if let Some(Fault::Join(node)) = &statement.fault {
             nodes.push(node.clone());
+        }
+        if let Some(Fault::Deploy(hosts, Some(change))) = &statement.fault {
+            // Whether a change is allowed depends on those before it.
+            if !matches!(statement.start, Start::At(_)) {
+                return Err(first.error("a deploy that changes a value needs `at` as its start"));
+            }
+            if let Some(rollout) = &mut rollout {
+                let changed = hosts.iter().try_for_each(|host| rollout.change(host, change));
+                changed.map_err(|problem| first.error(problem))?;
+            }
         }
         statements.push(statement);
     }
@@ -269,7 +282,7 @@ impl<'a> Reader<'a> {
                     if word.text == "stall" { DiskFault::Stall } else { DiskFault::Failure };
                 Fault::Disk(fault, self.some_nodes()?)
             }
-            "deploy" => Fault::Deploy(self.some_nodes()?),
+            "deploy" => Fault::Deploy(self.some_nodes()?, self.change()?),
             "reset" if self.is_keyword("this") || self.is_keyword("connection") => {
                 self.connection(None)?
             }
@@ -291,6 +304,16 @@ impl<'a> Reader<'a> {
         let word = (!is_triggered).then(|| self.take());
         let number = word.map(|it| it.text.parse().map_err(|_| it.expected("a number")));
         Ok(Fault::Connection(ConnectionFault { held, number: number.transpose()? }))
+    }
+
+    /// `with program=v2`, if that follows.
+    fn change(&mut self) -> Result<Option<Assignment>, ScriptError> {
+        if !self.accept("with") {
+            return Ok(None);
+        }
+        let word = self.take();
+        let (name, value) = word.text.split_once('=').ok_or_else(|| word.expected("NAME=VALUE"))?;
+        Ok(Some(Assignment { name: name.to_owned(), value: value.to_owned() }))
     }
 
     /// `compact on db-1`.

@@ -104,7 +104,7 @@ impl<'a> Examination<'a, '_> {
 /// A fault may prevent a store's only write, so the `usual` run counts too.
 fn forgetful_stores(run: &FaultedRun<'_>, usual: &Account) -> BTreeSet<NodeId> {
     let restarts = |statement: &Statement, host: &NodeId| match &statement.fault {
-        Some(Fault::Kill(hosts) | Fault::Deploy(hosts)) => hosts.contains(host),
+        Some(Fault::Kill(hosts) | Fault::Deploy(hosts, _)) => hosts.contains(host),
         _ => false,
     };
     let mut stores = BTreeSet::new();
