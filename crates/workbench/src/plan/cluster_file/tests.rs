@@ -192,6 +192,7 @@ fn placeholders_count_within_a_role() {
             role,
             here: Path::new("/"),
             machine: definition.machine,
+            values: &varied::Values::new(),
         })
     };
     assert_eq!(command(0), "db api-1/1,api-2/2,api-3/3");
