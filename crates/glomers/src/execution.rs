@@ -37,11 +37,11 @@ use std::time::Duration;
 
 use glomers_check::{Finding, Mode, RemarkKind, Validity, edn};
 use glomers_node::Time;
-use glomers_workbench::executor::{ExecuteError, Job};
+use glomers_workbench::executor::{Cancel, ExecuteError, Job};
 use glomers_workbench::internal::{
-    add_source_lines, judge_replay, project_root, run_experiment_with, secrets,
+    add_source_lines, explain_shrunk, judge_replay, project_root, run_experiment_with, run_until,
+    secrets,
 };
-use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::{CheckedPlan, Ended, RunError, Runner};
 use glomers_workbench::verdict::{self, Conclusion, Warning, WarningKind};
 use glomers_world::internal::{CallLog, Secrets, surroundings};
@@ -95,6 +95,8 @@ pub struct Request<'a> {
     pub always_report: bool,
     /// The maximum number of entries in `history.edn` and `history.txt`.
     pub history_limit: u64,
+    /// Whether the plan is the result of shrinking, so that the report lists all of its faults.
+    pub is_shrunk: bool,
     /// The arguments of the command that reruns the test.
     pub argv: &'a [String],
 }
@@ -120,6 +122,7 @@ impl<'a> Request<'a> {
             // A web page shows every run, and has no server that could generate its report.
             always_report: !system::HAS_PROCESSES,
             history_limit: history::DEFAULT_LIMIT,
+            is_shrunk: false,
             argv,
         }
     }
@@ -129,6 +132,15 @@ impl<'a> Request<'a> {
         let (plan, program) = (self.plan, self.program.program.display());
         format!("Running {} on {program} with seed {}", plan.workload, plan.seed)
     }
+}
+
+/// What a command may attach to a run.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Hooks<'a> {
+    /// Gets the programs' system calls.
+    pub(crate) call_log: Option<&'a CallLog>,
+    /// Ends the run as interrupted.
+    pub(crate) cancel: Option<&'a Cancel>,
 }
 
 /// Displays a run while it is in progress.
@@ -211,16 +223,16 @@ pub fn fresh_seed() -> u64 {
 /// # Errors
 /// [`TestError`], when the workbench can't continue. Failures of the nodes are part of the report.
 pub fn run(request: &Request<'_>, screen: &mut dyn Screen) -> Result<Report, TestError> {
-    run_with_log(request, screen, None)
+    run_with(request, screen, Hooks::default())
 }
 
-/// Like [`run`], with an optional log of the programs' system calls.
-pub(crate) fn run_with_log(
+/// Like [`run`], with hooks.
+pub(crate) fn run_with(
     request: &Request<'_>,
     screen: &mut dyn Screen,
-    call_log: Option<&CallLog>,
+    hooks: Hooks<'_>,
 ) -> Result<Report, TestError> {
-    in_new_directory(request, |directory, file| run_in(request, directory, file, screen, call_log))
+    in_new_directory(request, |directory, file| run_in(request, directory, file, screen, hooks))
 }
 
 /// Creates the directory of a run for `fill`, and records there if that fails.
@@ -251,13 +263,13 @@ fn run_in(
     directory: &RunDirectory,
     file: &mut RunFile,
     screen: &mut dyn Screen,
-    call_log: Option<&CallLog>,
+    hooks: Hooks<'_>,
 ) -> Result<Report, TestError> {
     let plan = request.plan;
     let mut recorder = Recorder::new(request, directory, screen)?;
     recorder.announce(&request.announcement());
     let stopwatch = clock::Stopwatch::start();
-    let (ended, history, leftovers) = run_nodes(request, directory, &mut recorder, call_log)?;
+    let (ended, history, leftovers) = run_nodes(request, directory, &mut recorder, hooks)?;
     let real_time = stopwatch.elapsed();
     let (analysis, log) = recorder.close()?;
     let mut conclusion = Conclusion::draw(plan, ended, analysis).map_err(RunError::Journal)?;
@@ -298,7 +310,7 @@ fn write_results(
     }
     // A failure to produce the explanation or a report does not change the verdict.
     let mut problems = Vec::new();
-    let excerpt = explain(&mut conclusion, request.mode, directory, &mut problems);
+    let excerpt = explain(&mut conclusion, request, directory, &mut problems);
     if request.clock == ClockKind::Virtual {
         let executor = virtual_run::executor(request.program, request.mode, NonZero::new(1));
         run_experiment_with(&mut conclusion, plan, &executor, &mut |calm| {
@@ -386,7 +398,7 @@ fn source_of(plan: &CheckedPlan) -> Source {
 /// Adds the trail of the first finding to the conclusion, and returns the finding's operations.
 fn explain(
     conclusion: &mut Conclusion,
-    mode: Mode,
+    request: &Request<'_>,
     directory: &RunDirectory,
     problems: &mut Vec<String>,
 ) -> Vec<Call> {
@@ -403,7 +415,10 @@ fn explain(
         }
     };
     let (excerpt, damage) = journal.read(|journal| {
-        conclusion.explain(|| journal.records(), mode);
+        match request.is_shrunk {
+            true => explain_shrunk(conclusion, || journal.records(), request.mode),
+            false => conclusion.explain(|| journal.records(), request.mode),
+        }
         match (conclusion.validity, conclusion.all_findings().next()) {
             (Validity::Invalid, Some(finding)) => why::calls(journal, finding),
             _ => Vec::new(),
@@ -425,7 +440,7 @@ fn run_nodes(
     request: &Request<'_>,
     directory: &RunDirectory,
     recorder: &mut Recorder<'_>,
-    call_log: Option<&CallLog>,
+    Hooks { call_log, cancel }: Hooks<'_>,
 ) -> Result<(Ended, HistoryFollower, Vec<PathBuf>), RunError> {
     let plan = request.plan;
     let journal = Journal::to_file(&directory.file(files::JOURNAL))?;
@@ -438,18 +453,18 @@ fn run_nodes(
     // It is removed when the run is over, so that no run finds another's files.
     let scratch = virtual_run::scratch_directory(plan)?;
     let logs = directory.file(files::NODE_LOGS);
-    let hosting = match request.clock {
-        ClockKind::Real => {
-            Hosting::Processes(virtual_run::specification(request.program, scratch.path(), &logs))
-        }
-        ClockKind::Virtual => virtual_run::hosting(request.program, plan, scratch.path(), &logs)?,
-    };
+    let hosting =
+        virtual_run::hosting_on(request.clock, request.program, plan, scratch.path(), &logs)?;
     let history = HistoryFollower::start(directory, request.history_limit);
     let signal = signals::watch();
     world.set_interrupt(signal);
     // Without it, a signal that comes between two turns would be noticed only at the next event.
     let _wake = signals::Wake::on_signal(&mut world);
-    let ended = Runner::of(plan, request.mode, world, hosting, recorder, signal).run()?;
+    let mut runner = Runner::of(plan, request.mode, world, hosting, recorder, signal);
+    if let Some(cancel) = cancel {
+        runner = run_until(runner, cancel);
+    }
+    let ended = runner.run()?;
     // The nodes still run, and have their files open.
     Ok((ended, history, leftovers::find(scratch.path())))
 }

@@ -1,7 +1,8 @@
 //! Items for the `glomers` program. Any version may change them.
 
 pub use crate::diagnosis::additions::{
-    add_source_lines, add_usual_rows, is_central, is_complete, needs_usual_rows, source_lines,
+    add_source_lines, add_usual_rows, is_central, is_complete, is_explained, needs_usual_rows,
+    source_lines,
 };
 pub use crate::diagnosis::source::SourceLine;
 pub use crate::diagnosis::stall_frames::add_stall_frames;
@@ -34,7 +35,7 @@ pub use crate::run::servers::folders::VOLUMES;
 pub use crate::run::servers::inspection::{Build, build, secrets, variable_names};
 pub use crate::run::servers::preparation::prepare_for;
 pub use crate::search::experiment::run_experiment_with;
-pub use crate::search::judge::{Run, judge_replay};
+pub use crate::search::judge::{Run, judge_replay, judge_seed};
 pub use crate::search::service::baseline::{ProbeError, baseline};
 pub use crate::search::service::rehearsal::{COMMIT_ADVICE, Rehearsal, RehearsalEnd, rehearse};
 pub use crate::search::shrink::brief::shrink_briefly;
@@ -56,6 +57,7 @@ pub use crate::search::sweep::rows::CaseRow;
 pub use crate::search::sweep::setup::fit_to_test;
 pub use crate::search::sweep::strategies::{STRATEGIES, Strategy};
 pub use crate::search::sweep::tried::ServiceResult;
+pub use crate::verdict::conclusion::explain_shrunk;
 pub use crate::verdict::decision::{Outcome, decide};
 pub use crate::verdict::effects::Untested;
 pub use crate::verdict::facts::{Check, End, Facts, Part, Policy};
@@ -103,6 +105,28 @@ pub fn predates_challenge_searches(plan: &crate::plan::Plan) -> bool {
 /// The [work](glomers_world::internal::work) that the programs of a run have done.
 pub fn work(run: &crate::verdict::Conclusion) -> u64 {
     run.facts.account.work
+}
+
+/// A job on either clock.
+pub fn job_on_clock(
+    plan: &crate::run::CheckedPlan,
+    journal: glomers_world::Journal,
+    clock: glomers_world::ClockKind,
+) -> crate::executor::Job<'_> {
+    crate::executor::Job::on_clock(plan, journal, clock)
+}
+
+/// The same run, which ends as interrupted once `cancel` is canceled.
+pub fn run_until<'a>(
+    runner: crate::run::Runner<'a>,
+    cancel: &'a crate::executor::Cancel,
+) -> crate::run::Runner<'a> {
+    runner.until(cancel, None)
+}
+
+/// The same plan without its random and scripted faults.
+pub fn without_faults(plan: &crate::plan::Plan) -> crate::plan::Plan {
+    crate::search::judge::without_faults(plan)
 }
 
 /// Whether a thread has stalled in a run.

@@ -1,5 +1,7 @@
 //! Records the seeds of a sweep in temporary directories, so that a failed one can be stored
-//! without running it again.
+//! without running it again. `real_time` does the same on a system without virtual time.
+
+pub(crate) mod real_time;
 
 use std::any::Any;
 use std::fs;
@@ -8,14 +10,16 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use glomers_workbench::executor::{ExecuteError, Executor, Job, Nodes};
-use glomers_workbench::internal::{Backlog, Campaign, Recorder, Run, RunJob, judge_replay, work};
+use glomers_workbench::internal::{
+    Backlog, Campaign, Recorder, Run, RunJob, job_on_clock, judge_replay, work,
+};
 use glomers_workbench::plan::Plan;
 use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::{CheckedPlan, Event, RunError};
 use glomers_workbench::search::sweep::SeedResult;
 use glomers_workbench::verdict::Conclusion;
-use glomers_world::Journal;
 use glomers_world::internal::record_stacks;
+use glomers_world::{ClockKind, Journal};
 
 use super::history::HistoryFollower;
 use super::{Concluded, Report, Request, TestError, leftovers, virtual_run};
@@ -49,9 +53,8 @@ pub(crate) fn run_one(
     program: &NodeProgram,
     plan: &CheckedPlan,
 ) -> Result<UnstoredRun, ExecuteError> {
-    let recorder = FileRecorder { program, backlog: &Backlog::default(), is_wanted: &|_| true };
-    let (conclusion, record) =
-        recorder.record(plan, &mut |job, executor| Ok(executor.run(job)?.conclusion), executor)?;
+    let run: RunJob<'_> = &mut |job, executor| Ok(executor.run(job)?.conclusion);
+    let (conclusion, record) = record(program, plan, ClockKind::Virtual, run, executor)?;
     Ok(UnstoredRun { seed: plan.seed, run: Run { plan: plan.clone(), conclusion, record } })
 }
 
@@ -140,23 +143,33 @@ impl Recorder for FileRecorder<'_> {
         run: RunJob<'_>,
         executor: &Executor<'_>,
     ) -> Result<(Conclusion, Recording), ExecuteError> {
-        let program = self.program;
-        let disks = virtual_run::scratch_directory(plan)?;
-        let output = virtual_run::scratch_directory(plan)?;
-        let (mut events, mut leftovers) = (Vec::new(), Vec::<PathBuf>::new());
-        let mut observe = |event: &Event<'_>| {
-            events.push(event.to_string());
-            // The nodes still run, and have their files open.
-            if matches!(event, Event::TearingDown) && !program.is_bundled {
-                leftovers = leftovers::find(disks.path());
-            }
-        };
-        let nodes = LoggedNodes { program, disks: disks.path(), logs: output.path() };
-        let stopwatch = Stopwatch::start();
-        let job = recorded_job(plan, output.path())?.on_event(&mut observe);
-        let conclusion = run(job, &executor.with_nodes(&nodes))?;
-        Ok((conclusion, Recording { real_time: stopwatch.elapsed(), leftovers, events, output }))
+        record(self.program, plan, ClockKind::Virtual, run, executor)
     }
+}
+
+/// Makes a job that writes to temporary directories, and passes it to `run`.
+fn record(
+    program: &NodeProgram,
+    plan: &CheckedPlan,
+    clock: ClockKind,
+    run: RunJob<'_>,
+    executor: &Executor<'_>,
+) -> Result<(Conclusion, Recording), ExecuteError> {
+    let disks = virtual_run::scratch_directory(plan)?;
+    let output = virtual_run::scratch_directory(plan)?;
+    let (mut events, mut leftovers) = (Vec::new(), Vec::<PathBuf>::new());
+    let mut observe = |event: &Event<'_>| {
+        events.push(event.to_string());
+        // The nodes still run, and have their files open.
+        if matches!(event, Event::TearingDown) && !program.is_bundled {
+            leftovers = leftovers::find(disks.path());
+        }
+    };
+    let nodes = LoggedNodes { program, clock, disks: disks.path(), logs: output.path() };
+    let stopwatch = Stopwatch::start();
+    let job = recorded_job(plan, clock, output.path())?.on_event(&mut observe);
+    let conclusion = run(job, &executor.with_nodes(&nodes))?;
+    Ok((conclusion, Recording { real_time: stopwatch.elapsed(), leftovers, events, output }))
 }
 
 /// Runs a plan, and keeps its timeline in a new directory. Leaves none if the run has no result.
@@ -168,8 +181,9 @@ pub(super) fn record_in(
 ) -> Option<Conclusion> {
     let (disks, logs) = (Scratch::new().ok()?, output.join(files::NODE_LOGS));
     fs::create_dir(output).and_then(|()| fs::create_dir(&logs)).ok()?;
-    let nodes = LoggedNodes { program, disks: disks.path(), logs: &logs };
-    let run = recorded_job(plan, output).and_then(|mut job| {
+    let clock = ClockKind::Virtual;
+    let nodes = LoggedNodes { program, clock, disks: disks.path(), logs: &logs };
+    let run = recorded_job(plan, clock, output).and_then(|mut job| {
         let recorder = record_stacks(job.world());
         Ok((executor.with_nodes(&nodes).run(job)?.conclusion, recorder.take()))
     });
@@ -182,9 +196,13 @@ pub(super) fn record_in(
 }
 
 /// A job that writes its journal and its payloads to `output`.
-fn recorded_job<'a>(plan: &'a CheckedPlan, output: &Path) -> Result<Job<'a>, ExecuteError> {
+fn recorded_job<'a>(
+    plan: &'a CheckedPlan,
+    clock: ClockKind,
+    output: &Path,
+) -> Result<Job<'a>, ExecuteError> {
     let journal = Journal::to_file(&output.join(files::JOURNAL)).map_err(RunError::from)?;
-    let mut job = Job::with_journal(plan, journal);
+    let mut job = job_on_clock(plan, journal, clock);
     if plan.has_tcp() {
         timeline::capture(job.world(), output);
     }
@@ -194,12 +212,14 @@ fn recorded_job<'a>(plan: &'a CheckedPlan, output: &Path) -> Result<Job<'a>, Exe
 /// Nodes whose logs outlive their run.
 struct LoggedNodes<'a> {
     program: &'a NodeProgram,
+    clock: ClockKind,
     disks: &'a Path,
     logs: &'a Path,
 }
 
 impl Nodes for LoggedNodes<'_> {
     fn host(&self, plan: &Plan) -> Result<(Hosting, Box<dyn Any>), RunError> {
-        Ok((virtual_run::hosting(self.program, plan, self.disks, self.logs)?, Box::new(())))
+        let Self { program, clock, disks, logs } = *self;
+        Ok((virtual_run::hosting_on(clock, program, plan, disks, logs)?, Box::new(())))
     }
 }

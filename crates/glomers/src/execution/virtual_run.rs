@@ -11,7 +11,7 @@ use glomers_workbench::executor::{Executor, Nodes};
 use glomers_workbench::plan::Plan;
 use glomers_workbench::run::RunError;
 use glomers_workbench::run::cluster::{Hosting, Specification};
-use glomers_world::ProcessSpec;
+use glomers_world::{ClockKind, ProcessSpec};
 
 use super::bundled;
 use crate::platform::scratch::Scratch;
@@ -52,6 +52,20 @@ pub(crate) fn hosting(
         Some(start) => Hosting::Stepped(start),
         None => Hosting::Lockstep(specification(program, scratch, logs)),
     })
+}
+
+/// Like [`hosting`], for either clock.
+pub(super) fn hosting_on(
+    clock: ClockKind,
+    program: &NodeProgram,
+    plan: &Plan,
+    scratch: &Path,
+    logs: &Path,
+) -> Result<Hosting, RunError> {
+    match clock {
+        ClockKind::Real => Ok(Hosting::Processes(specification(program, scratch, logs))),
+        ClockKind::Virtual => hosting(program, plan, scratch, logs),
+    }
 }
 
 /// The program that starts the servers of a plan's cluster.

@@ -25,6 +25,7 @@ pub(crate) mod stacks;
 pub(crate) mod timeline;
 
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 use std::{fs, io};
 
 use jiff::Timestamp;
@@ -232,6 +233,10 @@ impl RunDirectory {
 
 /// Creates or replaces a link atomically.
 pub(crate) fn replace_link(link: &Path, target: &Path) -> io::Result<()> {
+    // The threads of a process share the temporary name.
+    static NAME_IN_USE: Mutex<()> = Mutex::new(());
+    let _guard = NAME_IN_USE.lock().unwrap_or_else(PoisonError::into_inner);
+
     let mut beside = link.as_os_str().to_owned();
     beside.push(format!(".{}", system::process_id()));
     let beside = PathBuf::from(beside);

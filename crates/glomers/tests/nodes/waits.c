@@ -1,6 +1,6 @@
 // A node for challenge 3a, with a thread per request. Its argument selects a behavior:
 //   deadlock  a read and a broadcast take two locks in different orders
-//   polls     a thread wakes up 5,000 times per second
+//   polls     a thread wakes up 10,000 times per second
 //   forgets   a broadcast is acknowledged, but not stored
 //   warms-up  broadcasts are refused for the first three seconds
 #include <pthread.h>
@@ -42,7 +42,7 @@ static void *serve(void *line) {
 }
 
 static void *poll_forever(void *unused) {
-    for (;;) usleep(200);
+    for (;;) usleep(100);
     return unused;
 }
 

@@ -7,6 +7,7 @@ mod consensus;
 mod handlers;
 mod libraries;
 mod mistakes;
+mod real_time;
 mod recoveries;
 mod search;
 mod tasks;

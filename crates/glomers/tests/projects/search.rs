@@ -7,7 +7,6 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 
 use super::{can_try, compile_with_libraries, new_project};
-use crate::support::requirements::is_installed;
 use crate::support::{Sandbox, eventually_within, has_virtual_time, program, send};
 
 /// Writes a starter with a mistake in one file, and returns the path of that file.
@@ -37,6 +36,19 @@ fn a_mistake_that_passes_the_official_test_fails_the_challenge() {
     sandbox.glomers("replay store/latest").expect_code(1);
     sandbox.glomers("challenge 4 --explain").expect_said(&["result   failed"]);
     sandbox.glomers(format!("test 4 {node} --virtual --seed 1")).expect_code(0);
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn the_last_line_names_the_tested_condition_instead_of_the_stage() {
+    let Some(sandbox) = can_try("python3", "--version").then(Sandbox::new) else { return };
+    // Only the stage of overlapping requests has enough clients for this mistake.
+    let fence = r#"await node.rpc("seq-kv", {"type": "write""#;
+    let wrong = format!("if len(__import__('asyncio').all_tasks()) < 3:\n        {fence}");
+    let node = plant(&sandbox, "4", "g_counter.py", fence, &wrong);
+    let ended = sandbox.glomers(format!("challenge 4 {node} --virtual --seed 1"));
+    ended.expect_code(1).expect_said(&["Challenge 4 fails with stale reads of seq-kv."]);
+    assert!(sandbox.read("run.json").contains("4n"));
 }
 
 #[test]
@@ -122,6 +134,7 @@ fn a_deadlock_is_described_and_located_with_any_number_of_jobs() {
         let line = format!("challenge 3a ./node --virtual --seed 1 --jobs {jobs} -- deadlock");
         let ended = sandbox.glomers(line);
         ended.expect_code(1).expect_said(&["While a thread of n0", "(waits.c:", "a deadlock"]);
+        ended.expect_noted(&["Analysis invalid!", "Shrinking this run."]);
         ended.stdout
     });
     assert_eq!(one, three);
@@ -174,24 +187,16 @@ fn a_slow_node_passes_and_its_inconclusive_runs_are_listed() {
 fn a_node_that_polls_gets_only_a_part_of_the_search_and_is_told_so() {
     let Some(sandbox) = waiting_node() else { return };
     let challenge = |mode| sandbox.glomers(format!("challenge 3a ./node --virtual -- {mode}"));
-    challenge("correct").expect_code(0).expect_said(&["and 8 runs with stalled threads."]);
-    challenge("polls").expect_code(0).expect_said(&["also passes 1 run", "the search's budget"]);
-}
+    let whole = "1 run with overlapping requests, and 8 runs with stalled threads.";
+    let ended = challenge("correct");
+    assert!(!ended.expect_code(0).expect_said(&[whole]).stdout.contains("skipped"));
 
-/// A process can have only one tracer.
-#[test]
-#[ignore = "needs strace"]
-fn without_virtual_time_the_search_says_what_it_did_not_try() {
-    if !is_installed("strace", "-V") {
-        return;
-    }
-    let sandbox = Sandbox::new();
-    let glomers = crate::support::workbench_program().display();
-    let line = format!("-f -e trace=none -o /dev/null {glomers} challenge 3a");
-    sandbox.run(&mut sandbox.workbench("strace".as_ref(), line)).expect_code(0).expect_said(&[
-        "also passes 1 run with overlapping requests",
-        "no virtual time: 8 runs with stalled threads",
-    ]);
+    let ended = challenge("polls");
+    ended.expect_code(0).expect_said(&["also passes 1 run", "the search's budget"]);
+    let last_line = ended.stdout.lines().next_back().unwrap_or_default();
+    assert!(last_line.contains("of the search's 9 runs were skipped"), "{last_line}");
+    let command = &last_line[last_line.find("challenge 3a --full").expect("it has a command")..];
+    sandbox.glomers(command.replace("--full", "--full --virtual")).expect_said(&[whole]);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! One run under virtual time, from a plan to its conclusion.
+//! One run, from a plan to its conclusion.
 
 use std::sync::atomic::AtomicUsize;
 
@@ -42,7 +42,12 @@ impl<'a> Job<'a> {
 
     /// Writes the run to this journal. One in memory is returned in the conclusion.
     pub fn with_journal(plan: &'a CheckedPlan, journal: Journal) -> Self {
-        let world = World::new(plan.world_options(ClockKind::Virtual), journal);
+        Self::on_clock(plan, journal, ClockKind::Virtual)
+    }
+
+    /// In real time, the executor's nodes must be processes.
+    pub(crate) fn on_clock(plan: &'a CheckedPlan, journal: Journal, clock: ClockKind) -> Self {
+        let world = World::new(plan.world_options(clock), journal);
         Self {
             plan,
             world,

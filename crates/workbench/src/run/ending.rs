@@ -27,9 +27,10 @@ pub enum Ending {
         /// How it failed.
         reason: String,
     },
-    /// A checker found a violation, and the plan has `fail_fast`.
+    /// The run was certain to be invalid: a checker found a violation and the plan has `fail_fast`,
+    /// or a node died in real time.
     FailedFast,
-    /// Under virtual time, the nodes exceeded the plan's message limit.
+    /// The nodes exceeded the plan's message limit.
     MessageStorm(Box<MessageStorm>),
     /// Under virtual time, a node exceeded the plan's CPU limit, and was killed.
     CpuLimit {

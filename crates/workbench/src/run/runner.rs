@@ -18,7 +18,7 @@ use std::time::Duration;
 use glomers_check::{Mode, Operation, OperationKind};
 use glomers_node::{Random, Time};
 use glomers_protocol::NodeId;
-use glomers_world::internal::{end_long_tail, work};
+use glomers_world::internal::{end_long_tail, end_stale_reads, limit_copies, work};
 use glomers_world::{ClockKind, DeliveryOrder, ExitReport, World};
 
 use super::CheckedPlan;
@@ -34,6 +34,7 @@ use super::requests::{Decoder, RequestLog};
 use super::test_host::TestHost;
 use crate::plan::{Behavior, Plan};
 use crate::workloads::Workload;
+use crate::workloads::challenge::allows_stale_commits;
 use crate::workloads::clients::{DEFAULT_TIMEOUT, is_timeout};
 use crate::workloads::generator::{
     Generator, Idle, Next, OperationRequest, Scripted, Stagger, TimeLimit,
@@ -41,6 +42,8 @@ use crate::workloads::generator::{
 
 /// For this long after a fault, a server may fail to start because others are still recovering.
 const FAULT_AFTERMATH: Duration = Duration::from_secs(60);
+/// In real time, a run notices its cancellation after at most this long.
+const CANCEL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A run in progress.
 pub struct Runner<'a> {
@@ -110,11 +113,16 @@ impl<'a> Runner<'a> {
     pub fn of(
         plan: &'a CheckedPlan,
         mode: Mode,
-        world: World,
+        mut world: World,
         hosting: Hosting,
         observer: &'a mut dyn Observer,
         signal: &'a AtomicUsize,
     ) -> Self {
+        // A limit of the user's replaces the whole default, and Maelstrom has none.
+        let has_default_limit = plan.message_limit.is_none() && mode == Mode::Strict;
+        if has_default_limit && plan.has(Behavior::LIMITED_COPIES) {
+            limit_copies(&mut world);
+        }
         let workload = plan.workload(mode);
         Self::with_workload(Cow::Borrowed(plan), world, hosting, workload, observer, signal)
     }
@@ -177,9 +185,9 @@ impl<'a> Runner<'a> {
         }
     }
 
-    /// Replaces the plan's delivery order.
+    /// Replaces the plan's delivery order. Real time has none.
     pub(crate) fn in_order(self, order: DeliveryOrder) -> Self {
-        Self { order: Some(order), ..self }
+        Self { order: self.order.is_some().then_some(order), ..self }
     }
 
     /// Ends the run as interrupted once `cancel` is canceled, or after `max_work`.
@@ -303,6 +311,9 @@ impl<'a> Runner<'a> {
         if self.plan.has(Behavior::BOUNDED_FINAL_LATENCY) {
             end_long_tail(&mut self.world);
         }
+        if allows_stale_commits(&self.plan) {
+            end_stale_reads(&mut self.world);
+        }
         self.observer.event(&Event::Recovering { pause: self.plan.recovery });
         self.idle_for(self.plan.recovery, &mut generator)?;
         // A replay has not used the stream of the other operations.
@@ -354,7 +365,10 @@ impl<'a> Runner<'a> {
             true => self.failing_at.is_some_and(|at| at <= self.world.now()),
             false => self.plan.fail_fast && self.observer.has_failed(),
         };
-        if let Some(ending) = self.early_ending().or(has_failed.then_some(Ending::FailedFast)) {
+        // In real time, each request to a dead node would cost a timeout, and change no verdict.
+        let has_dead_node = self.is_in_real_time() && !self.exits.is_empty();
+        let is_decided = has_failed || has_dead_node && self.observer.has_failed();
+        if let Some(ending) = self.early_ending().or(is_decided.then_some(Ending::FailedFast)) {
             return self.stop(ending);
         }
         while let Some((thread, mut operation)) = self.clients.next_completed() {
@@ -399,6 +413,9 @@ impl<'a> Runner<'a> {
     /// Runs the world until something happens, or until the given time.
     fn turn(&mut self, mut until: Time) -> Result<(), RunError> {
         until = until.min(self.failing_at.unwrap_or(Time::MAX));
+        if self.cancel.is_some() && self.is_in_real_time() {
+            until = until.min(self.world.now() + CANCEL_INTERVAL);
+        }
         if let Some((at, seed)) = self.reseeding {
             if self.world.now() >= at {
                 self.world.reseed_network(seed);
@@ -473,6 +490,10 @@ impl<'a> Runner<'a> {
             }
         }
         unrecorded.into_iter().try_for_each(|step| self.record_step(step))
+    }
+
+    fn is_in_real_time(&self) -> bool {
+        self.world.options().clock == ClockKind::Real
     }
 
     /// The time since the first operation could start.

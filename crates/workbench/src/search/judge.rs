@@ -134,6 +134,15 @@ pub fn judge_replay(
     Ok(judge(first, Policy::of(plan).for_one_run(), &execute)?.run.conclusion)
 }
 
+/// The run that has the verdict on a seed, for a search that executes its runs itself.
+///
+/// # Errors
+/// Those of `execute`.
+pub fn judge_seed<T>(first: Run<T>, execute: Execute<'_, T>) -> Result<Run<T>, ExecuteError> {
+    let policy = Policy::of(&first.plan);
+    Ok(judge(first, policy, execute)?.run)
+}
+
 /// Judges a run whose test fails concurrently with itself, even without faults.
 fn judge_clash<T>(
     mut run: Run<T>,

@@ -1,21 +1,34 @@
 //! `glomers challenge` and `glomers demo`: the official commands, on your own node or on the
 //! bundled ones.
+//!
+//! - `schedule`: the order of a challenge's runs, each of which is a `step`;
+//! - `search`: its sweeps under virtual time, one `stage` after another, within a `budget`;
+//! - `isolate` and `conditions`: what a failed seed needs; `summary`: what became of the others;
+//! - `real_time`: the steps without virtual time, which run `together` under a `throttle`;
+//! - `table`: the report; `score`, `page`, `list` and `next`: the progress through the course.
 
+mod budget;
+mod conditions;
 mod demo;
 mod isolate;
 mod list;
 mod next;
 mod official;
 mod page;
+mod real_time;
 mod schedule;
 mod score;
 mod search;
+mod stage;
 mod step;
+mod summary;
 mod table;
+mod throttle;
+mod together;
 
-use std::cell::OnceCell;
 use std::num::NonZero;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
@@ -26,10 +39,9 @@ pub(super) use self::demo::DemoArguments;
 pub(super) use self::official::OfficialArguments;
 use self::schedule::Schedule;
 pub(super) use self::score::stores_of_course;
-use self::search::{Search, Stage};
+use self::stage::Stage;
 use self::step::Stop;
 use self::table::Outcome;
-use super::test;
 use crate::cli::args::program::{self, NodeArguments};
 use crate::cli::args::run_limits::RunLimitArguments;
 use crate::cli::args::store::{DEFAULT_STORE, StoreArgument};
@@ -41,8 +53,8 @@ use crate::cli::settings::Settings;
 use crate::cli::terminal::output;
 use crate::cli::terminal::results::RunResults;
 use crate::cli::terminal::verdict::{self, Detail, Format};
-use crate::course::challenges::{self, Challenge, Sweep, SweepKind};
-use crate::execution::{Report, Request, fresh_seed};
+use crate::course::challenges::{self, Challenge, Sweep};
+use crate::execution::Report;
 use crate::platform::signals;
 use crate::store::run_directory::manifest::NodeProgram;
 use crate::text::shell;
@@ -83,8 +95,12 @@ pub(crate) struct ChallengeArguments {
     #[arg(long, value_name = "TIME", value_parser = values::seconds)]
     time_limit: Option<Duration>,
 
-    /// How many runs of the search execute in parallel, at most four per CPU [default: one per
-    /// CPU]. The result does not depend on it.
+    /// Run the whole search, however long that takes.
+    #[arg(long)]
+    full: bool,
+
+    /// How many runs execute in parallel, at most four per CPU [default: one per CPU, or in real
+    /// time as many as the CPUs allow].
     #[arg(short, long, value_name = "NUMBER", value_parser = values::jobs)]
     jobs: Option<NonZero<usize>>,
 
@@ -157,6 +173,8 @@ struct Task<'a> {
     /// The sweeps of the challenge's search, and their options.
     search: Vec<(&'static Sweep, String)>,
     jobs: Option<NonZero<usize>>,
+    /// Whether its search has no budget.
+    runs_whole_search: bool,
     /// Overrides the time limit in `options`.
     time_limit: Option<Duration>,
     targets: &'a [&'a str],
@@ -187,6 +205,7 @@ impl ChallengeArguments {
             let unused = [
                 "bin",
                 "time-limit",
+                "full",
                 "jobs",
                 "message-limit",
                 "cpu-limit",
@@ -210,9 +229,12 @@ impl ChallengeArguments {
             sources.warn_unused(&["nodes"], "with a program of your own");
         }
         if chosen.iter().all(|challenge| self.search(challenge).is_empty()) {
-            sources.warn_unused(&["jobs"], "without a search");
+            sources.warn_unused(&["full"], "without a search");
+            if self.common.is_virtual || chosen.iter().all(|challenge| challenge.runs.len() == 1) {
+                sources.warn_unused(&["jobs"], "without a search");
+            }
             if !self.common.is_virtual {
-                sources.warn_unused(&["message-limit", "cpu-limit"], "without --virtual");
+                sources.warn_unused(&["cpu-limit"], "without --virtual");
             }
         }
         let RunLimitArguments { message_limit, cpu_limit } = self.limits;
@@ -232,6 +254,7 @@ impl ChallengeArguments {
                 options: override_options(&run.all_options(), &overrides),
                 search: search.clone().collect(),
                 jobs: self.jobs,
+                runs_whole_search: self.full,
                 time_limit: self.time_limit,
                 targets: run.targets,
                 figures: run.figures,
@@ -345,7 +368,7 @@ impl CommonArguments {
         let (mut overview, mut results) = (Vec::new(), RunResults::default());
         let mut status = ExitStatus::Valid;
         for tasks in tasks.chunk_by(|one, other| one.title == other.title) {
-            let mut schedule = Schedule::new(self, tasks)?;
+            let mut schedule = Schedule::new(self, tasks);
             let result = schedule.run();
             let outcome = Outcome { tasks, passed: &schedule.into_passed(), is_single };
             let mut add = |row: String, report: &Report| {
@@ -358,15 +381,11 @@ impl CommonArguments {
             }
             let text = match result {
                 Ok(summary) => outcome.success(&summary, detail, format.columns()),
-                Err(Stop::Failed(step, report)) => {
-                    add(outcome.failed_row(step, &report), &report)?;
-                    status = status.worst(verdict::exit_status(&report));
-                    verdict::failure(
-                        &report,
-                        &outcome.footer(step, &report),
-                        detail,
-                        format.columns(),
-                    )
+                Err(Stop::Failed(failed)) => {
+                    let report = &failed.report;
+                    add(outcome.failed_row(&failed), report)?;
+                    status = status.worst(verdict::exit_status(report));
+                    verdict::failure(report, &outcome.footer(&failed), detail, format.columns())
                 }
                 Err(Stop::Error(error)) => {
                     let signal = signals::cancel().signal().ok_or(error)?;
@@ -386,25 +405,11 @@ impl CommonArguments {
         Ok(status)
     }
 
-    fn run_task(&self, task: &Task<'_>) -> Result<Report, CliError> {
-        let seed = self.seed.unwrap_or_else(fresh_seed);
-        let plan = plan::official(&task.options, task.targets, task.time_limit, seed)?;
-        let argv = self.equivalent_test(task, seed);
-        self.show_command(task, &argv)?;
-        let request = Request {
-            clock: test::clock(self.is_virtual),
-            show_operations: self.noise.verbose,
-            log_stderr: task.log_stderr,
-            ..Request::quiet(&plan, &task.program, &self.store.path, &argv)
-        };
-        test::run_on_terminal(&request, self.noise.quiet)
-    }
-
-    /// The search of a task's challenge, before its first run.
-    fn search(&self, task: &Task<'_>) -> Result<Search, CliError> {
+    /// The stages of the search of a task's challenge.
+    fn stages(&self, task: &Task<'_>) -> Result<Vec<Stage>, CliError> {
         let mut stages = Vec::new();
         for (index, (sweep, options)) in task.search.iter().enumerate() {
-            let time_limit = task.time_limit.filter(|_| sweep.kind == SweepKind::PowerFailures);
+            let time_limit = task.time_limit.filter(|_| sweep.kind.is_of_task());
             let seeds = ["--seeds".to_owned(), format!("{:?}", sweep.seeds)];
             let argv = self.equivalent("sweep", options, time_limit, task, seeds);
             self.show_command(task, &argv)?;
@@ -415,10 +420,10 @@ impl CommonArguments {
                 settings: self.settings(task, argv),
                 jobs: task.jobs,
                 is_quiet: self.noise.quiet,
-                subject: OnceCell::new(),
+                subject: OnceLock::new(),
             });
         }
-        Ok(Search::new(stages))
+        Ok(stages)
     }
 
     fn settings(&self, task: &Task<'_>, argv: Vec<String>) -> Settings {
@@ -433,16 +438,6 @@ impl CommonArguments {
             self.format.of_test().print_prose(&line)?;
         }
         Ok(())
-    }
-
-    /// The `glomers test` command that performs the same run, for the user to paste.
-    fn equivalent_test(&self, task: &Task<'_>, seed: u64) -> Vec<String> {
-        let mut words = Vec::from_iter(self.is_virtual.then(|| "--virtual".to_owned()));
-        for target in task.targets {
-            words.extend(["--expect".to_owned(), (*target).to_owned()]);
-        }
-        words.extend(["--seed".to_owned(), seed.to_string()]);
-        self.equivalent("test", &task.options, task.time_limit, task, words)
     }
 
     /// A command with these options and `more`, on the program of a task.

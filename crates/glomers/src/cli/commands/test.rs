@@ -8,7 +8,6 @@ use glomers_workbench::internal::{baseline, fit_to_test};
 use glomers_workbench::plan::{KillStorage, Plan, Schedule};
 use glomers_workbench::run::{CheckedPlan, nemeses};
 use glomers_world::ClockKind;
-use glomers_world::internal::CallLog;
 
 use crate::cli::args::{NoiseArguments, Sources, limits};
 use crate::cli::baseline;
@@ -21,7 +20,7 @@ use crate::cli::terminal::results::RunResults;
 use crate::cli::terminal::verdict::{self, Detail, Format};
 use crate::execution::call_logs::CallLogs;
 use crate::execution::determinism::first_difference;
-use crate::execution::{self, Report, Request, history};
+use crate::execution::{self, Hooks, Report, Request, history};
 use crate::platform::system::HAS_PROCESSES;
 use crate::report::relations;
 use crate::text::shell;
@@ -145,8 +144,8 @@ impl TestArguments {
                 ..settings.request(&plan)
             };
             let logs = self.check_determinism.then(|| CallLogs::new(&plan)).transpose()?;
-            let first_log = logs.as_ref().map(|logs| &logs.first);
-            let report = run_with_log(&request, self.noise.quiet, first_log)?;
+            let hooks = Hooks { call_log: logs.as_ref().map(|logs| &logs.first), cancel: None };
+            let report = run_on_terminal(&request, self.noise.quiet, hooks)?;
             results.add(&format!("{}, seed {}", report.workload, report.seed), &report);
             let is_last = number + 1 == self.test_count && !self.check_determinism;
             verdict::print_one_of(&report, self.format, detail, is_last)?;
@@ -185,18 +184,14 @@ pub(super) fn clock(is_virtual: bool) -> ClockKind {
 }
 
 /// Executes a request, and shows its progress unless `is_quiet`.
-pub(super) fn run_on_terminal(request: &Request<'_>, is_quiet: bool) -> Result<Report, CliError> {
-    run_with_log(request, is_quiet, None)
-}
-
-fn run_with_log(
+pub(super) fn run_on_terminal(
     request: &Request<'_>,
     is_quiet: bool,
-    call_log: Option<&CallLog>,
+    hooks: Hooks<'_>,
 ) -> Result<Report, CliError> {
     let mut terminal =
         if is_quiet { Terminal::quiet(request.plan) } else { Terminal::new(request) };
-    let report = execution::run_with_log(request, &mut terminal, call_log)?;
+    let report = execution::run_with(request, &mut terminal, hooks)?;
     drop(terminal);
     for problem in &report.problems {
         output::note(&format!("warning: {problem}"));
@@ -211,8 +206,8 @@ fn rerun_and_compare(
     logs: CallLogs,
     format: Format,
 ) -> Result<ExitStatus, CliError> {
-    let second =
-        execution::run_with_log(request, &mut Terminal::quiet(request.plan), Some(&logs.second))?;
+    let hooks = Hooks { call_log: Some(&logs.second), cancel: None };
+    let second = execution::run_with(request, &mut Terminal::quiet(request.plan), hooks)?;
     if let status @ ExitStatus::Interrupted { .. } = verdict::exit_status(&second) {
         return Ok(status);
     }

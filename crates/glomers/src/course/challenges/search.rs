@@ -14,8 +14,6 @@ pub struct Sweep {
     /// The seeds.
     pub seeds: Range<u64>,
     pub(crate) kind: SweepKind,
-    /// The [work](glomers_workbench::internal::work) that its runs may do.
-    pub(crate) budget: u64,
 }
 
 /// What a sweep adds to the official test.
@@ -51,15 +49,9 @@ impl SweepKind {
         }
     }
 
-    /// The sweeps of one challenge add up to about half a minute on one CPU.
-    const fn budget(self) -> u64 {
-        match self {
-            Self::StaleReads | Self::Overlap | Self::LateReplies => 110_000,
-            Self::Stalls => 300_000,
-            Self::Adversary => 500_000,
-            // The task itself demands every seed.
-            Self::PowerFailures => u64::MAX,
-        }
+    /// Whether the task itself demands every seed, whatever that costs.
+    pub(crate) fn is_of_task(self) -> bool {
+        self == Self::PowerFailures
     }
 
     /// Whether a run has hundreds of faults, of which a failure needs about one.
@@ -80,7 +72,6 @@ macro_rules! sweep {
             options: concat!($first $(, " ", $more)*),
             seeds: 0..$seeds,
             kind: SweepKind::$kind,
-            budget: const { SweepKind::$kind.budget() },
         }
     };
 }
@@ -136,7 +127,7 @@ pub(super) fn of(challenge: &str) -> &'static [Sweep] {
             stalls!(8, "-w broadcast --node-count 5"),
         ],
         // Their official tests have latency, and requests that overlap.
-        "3d" | "3e" => &[Sweep { budget: 600_000, ..stalls!(2, "-w broadcast --node-count 25") }],
+        "3d" | "3e" => &[stalls!(2, "-w broadcast --node-count 25")],
         "4" => &[
             sweep!(
                 StaleReads,

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::{env, io};
 
 use nix::fcntl::{Flock, FlockArg, OFlag};
+use nix::sys::resource::{Resource, getrlimit, rlim_t, setrlimit};
 
 /// Whether nodes can be processes, which run in real time.
 pub(crate) const HAS_PROCESSES: bool = true;
@@ -113,4 +114,14 @@ pub(crate) fn temporary_directory() -> PathBuf {
 /// The id of this process.
 pub(crate) fn process_id() -> u32 {
     std::process::id()
+}
+
+/// Lets this process open more files than macOS allows by default, which is too few for the pipes
+/// of several clusters. Without that, a node's start reports the limit.
+pub(crate) fn raise_file_limit() {
+    /// macOS refuses more, whatever its hard limit is.
+    const OPEN_MAX: rlim_t = 10_240;
+    if let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
+        let _ = setrlimit(Resource::RLIMIT_NOFILE, soft.max(hard.min(OPEN_MAX)), hard);
+    }
 }

@@ -122,3 +122,5 @@ pub(crate) fn temporary_directory() -> PathBuf {
 pub(crate) fn process_id() -> u32 {
     1
 }
+
+pub(crate) fn raise_file_limit() {}

@@ -7,26 +7,20 @@ use super::{PassCounts, Progress, Shrinker, Shrunk, TriedRun, try_plan};
 use crate::executor::{ExecuteError, Executor};
 use crate::search::judge::Policy;
 
-/// Each pass may go on until all runs have done this much work. Bisection ends soon, whereas
-/// `faults` could try each of hundreds.
-const ORDER: [(&str, u64); 4] = [
-    ("concurrent faults", FOR_BISECTION),
-    ("last stalls", FOR_BISECTION),
-    ("halves", FOR_BISECTION),
-    ("faults", FOR_THE_REST),
-];
-const FOR_BISECTION: u64 = 450_000;
-const FOR_THE_REST: u64 = 90_000;
+/// Bisection ends soon, whereas `faults` could try each of hundreds.
+const ORDER: [&str; 4] = ["concurrent faults", "last stalls", "halves", "faults"];
 
-/// Removes faults, within a budget of work.
+/// Removes faults until the runs have done `max_work`, or the executor is canceled. Returns the
+/// smallest run so far, and the work done.
 ///
 /// # Errors
-/// If the executor is canceled, or a node or a thread can't be started.
+/// If a node or a thread can't be started.
 pub fn shrink_briefly(
     mut shrinker: Shrinker,
+    max_work: u64,
     executor: &Executor<'_>,
     progress: &mut dyn FnMut(Progress),
-) -> Result<Shrunk, ExecuteError> {
+) -> Result<(Shrunk, u64), ExecuteError> {
     let policy = Policy::of_replay(&shrinker.replay);
     let has_served = |run: &TriedRun| run.history.iter().any(Operation::is_ok);
     let must_serve = has_served(&shrinker.smallest.run);
@@ -40,8 +34,8 @@ pub fn shrink_briefly(
     };
     let (before, mut passes) = (shrinker.smallest.scenario.size(), Vec::new());
     shrinker.smallest.needs_luck = Some(false);
-    for (name, max_work) in ORDER {
-        shrinker.max_work = max_work;
+    shrinker.max_work = max_work;
+    for name in ORDER {
         let pass = PASSES.iter().find(|pass| pass.name == name).expect("the pass exists");
         let mut counts = PassCounts { name, tried: 0, kept: 0 };
         shrinker.run_pass(pass, &mut counts, progress, &mut |plans, see| {
@@ -49,7 +43,7 @@ pub fn shrink_briefly(
         })?;
         passes.push(counts);
     }
-    executor.check()?;
-    let Shrinker { smallest, replay, runs, .. } = shrinker;
-    Ok(Shrunk { replay, before, after: smallest.scenario.size(), runs, passes, is_minimal: false })
+    let Shrinker { smallest, replay, runs, work, .. } = shrinker;
+    let after = smallest.scenario.size();
+    Ok((Shrunk { replay, before, after, runs, passes, is_minimal: false }, work))
 }

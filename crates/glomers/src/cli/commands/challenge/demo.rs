@@ -51,6 +51,7 @@ impl DemoArguments {
                 options: override_options(demonstration.options, &overrides),
                 search: Vec::new(),
                 jobs: None,
+                runs_whole_search: false,
                 time_limit: Some(self.time_limit),
                 targets: &[],
                 figures: &["net.servers.msgs-per-op", "latency.p50", "latency.max"],

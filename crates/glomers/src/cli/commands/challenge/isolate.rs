@@ -4,44 +4,39 @@
 
 use glomers_protocol::text::count;
 use glomers_workbench::executor::{Executor, Job};
-use glomers_workbench::internal::shrink_briefly;
+use glomers_workbench::internal::{shrink_briefly, work};
+use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::shrink::{Shrinker, TriedRun};
 use glomers_workbench::verdict::WarningKind;
 
+use super::budget::{Budget, END_OF_SHRINKING};
 use crate::cli::commands::recorded::{of_directory, read_run_file};
 use crate::cli::commands::shrink;
 use crate::cli::error::CliError;
 use crate::cli::settings::Settings;
 use crate::cli::terminal::bar::Bar;
 use crate::execution::Report;
+use crate::platform::signals;
 
-/// Starting a node can cost more than its counted work shows.
+/// Bisection finds one fault among hundreds in fewer runs. The user is waiting for the report.
 const MAX_RUNS: u64 = 40;
 
-/// The stored run to report in place of `found`.
+/// A smaller stored run to report in place of `found`, and its plan.
 pub(super) fn isolate_fault(
-    mut found: Report,
-    settings: &Settings,
-    executor: &Executor<'_>,
-) -> Result<Report, CliError> {
-    match shrunk_run(&mut found, settings, executor) {
-        // A signal ends the shrink, but the failure is proven already.
-        Err(_) if executor.check().is_err() => Ok(found),
-        shrunk => Ok(shrunk?.unwrap_or(found)),
-    }
-}
-
-fn shrunk_run(
     found: &mut Report,
     settings: &Settings,
     executor: &Executor<'_>,
-) -> Result<Option<Report>, CliError> {
-    // In the playground, each run would take seconds.
-    let failure = found.conclusion.failure.clone().filter(|_| glomers_world::HAS_SUPERVISOR);
-    let Some(failure) = failure else { return Ok(None) };
+    budget: &mut Budget,
+) -> Result<Option<(Report, CheckedPlan)>, CliError> {
+    let can_shrink = budget.spent() < END_OF_SHRINKING;
+    let Some(failure) = found.conclusion.failure.clone().filter(|_| can_shrink) else {
+        return Ok(None);
+    };
+
     let bar = Bar::new("shrink", None, "");
     let replay = of_directory(&found.directory, &read_run_file(&found.directory)?)?;
     let first = executor.run(Job::new(replay.checked()).with_history())?;
+    budget.charge(work(&first.conclusion));
     let first = TriedRun::new(replay.plan(), first.conclusion, &first.history);
     let Ok(shrinker) = Shrinker::new(first, &replay, &failure, MAX_RUNS) else {
         found.conclusion.add_explanation(
@@ -50,14 +45,24 @@ fn shrunk_run(
         );
         return Ok(None);
     };
-    let mut shrunk = shrink_briefly(shrinker, executor, &mut |progress| {
+
+    // The shrinker counts its own work, and is stopped here if the CPU time runs out first.
+    let (max_work, stop) = (budget.work_until(END_OF_SHRINKING), signals::cancel().child());
+    let limited = executor.clone().until(&stop);
+    let (mut shrunk, work) = shrink_briefly(shrinker, max_work, &limited, &mut |progress| {
         bar.show(0, format!("{} left after {}", progress.size, count(progress.runs, "run")));
+        if budget.spent() >= END_OF_SHRINKING {
+            stop.cancel();
+        }
     })?;
+    budget.charge(work);
+    executor.check()?;
     if shrunk.after == shrunk.before {
         return Ok(None);
     }
+
     shrunk.replay = shrunk.replay.with_architecture(settings.program.architecture(replay.plan()));
-    let mut small = settings.record(shrunk.replay.checked())?;
+    let mut small = settings.record_shrunk(shrunk.replay.checked())?;
     executor.check()?;
     if small.conclusion.failure.is_none() {
         return Ok(None);
@@ -66,5 +71,5 @@ fn shrunk_run(
     shrink::mark_as_shrunk(&small.directory, &choices, Some(&found.directory))?;
     // These are advice for the author of a fault script.
     small.conclusion.warnings.retain(|warning| warning.kind != WarningKind::IdleFault);
-    Ok(Some(small))
+    Ok(Some((small, shrunk.replay.checked().clone())))
 }

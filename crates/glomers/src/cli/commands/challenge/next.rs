@@ -21,8 +21,13 @@ pub(super) fn command(next: &Challenge, program: &NodeProgram) -> String {
     if let Some((directory, default)) = projects.all.first().filter(|it| it.0 == Path::new(".")) {
         return make_test(directory, default, next);
     }
+    with_program(next.number, program)
+}
+
+/// `glomers challenge` with these words, on a program of the user's own.
+pub(super) fn with_program(words: &str, program: &NodeProgram) -> String {
     let path = shell::path(&Path::new(".").join(shell::relative(&program.program)));
-    let mut command = shell::own(&format!("challenge {} {path}", next.number));
+    let mut command = shell::own(&format!("challenge {words} {path}"));
     if !program.arguments.is_empty() {
         command = format!("{command} -- {}", shell::command_line(&program.arguments));
     }

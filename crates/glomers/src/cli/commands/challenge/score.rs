@@ -162,6 +162,8 @@ fn official_plans(run: &Run) -> [Plan; 2] {
 fn comparable(mut plan: Plan) -> Plan {
     plan.seed = 0;
     plan.expectations.clear();
+    // A valid run is complete in any case.
+    plan.fail_fast = false;
     // Runs of earlier versions, and runs with raised limits, count too.
     plan.revision = 0;
     plan.message_limit = None;

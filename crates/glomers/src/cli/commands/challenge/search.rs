@@ -1,31 +1,22 @@
-//! The search of a challenge, and the file that records its result. Only a violation fails it.
+//! The search of a challenge under virtual time, and the file that records the result of any
+//! search. Only a violation fails it.
 
-use std::cell::OnceCell;
-use std::collections::BTreeMap;
-use std::num::NonZero;
 use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};
 
-use glomers_protocol::text::{count, escape};
 use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::internal::{Backlog, Campaign, Limits, ProbeError, Subject, probe};
-use glomers_workbench::run::CheckedPlan;
+use glomers_workbench::internal::Backlog;
 use glomers_workbench::search::sweep::{SeedResult, Verdict};
-use glomers_world::internal::has_virtual_time;
 use serde::{Deserialize, Serialize};
 
-use super::isolate::isolate_fault;
-use super::step::{Step, Stop, has_violation, read_json, write_json};
-use crate::cli::ExitStatus;
-use crate::cli::args::limits;
-use crate::cli::commands::test;
+use super::budget::{Budget, END_OF_SEARCH, allowance};
+use super::stage::Stage;
+use super::step::{Stop, has_violation, read_json, write_json};
+use super::summary::{Fate, Summary};
 use crate::cli::error::CliError;
-use crate::cli::settings::Settings;
 use crate::cli::terminal::search::SearchProgress;
-use crate::cli::terminal::verdict::exit_status;
-use crate::course::challenges::{Sweep, SweepKind};
 use crate::execution::seeds::UnstoredRun;
-use crate::execution::{Report, Request, seeds};
+use crate::execution::{Report, seeds};
 
 /// A search stores no valid runs, so its result is a file in the directory of the challenge's first
 /// official test.
@@ -64,254 +55,174 @@ impl SearchResult {
 }
 
 /// A search in progress.
-pub(super) struct Search {
-    stages: Vec<(Stage, Progress)>,
-    is_virtual: bool,
+pub(super) struct Search<'a> {
+    stages: Vec<(&'a Stage, Progress)>,
+    summary: Summary,
+    pub(super) budget: Budget,
 }
 
-/// A sweep of a search, with the options of this command.
-pub(super) struct Stage {
-    pub(super) index: usize,
-    pub(super) sweep: &'static Sweep,
-    pub(super) plan: CheckedPlan,
-    /// Its `argv` is the equivalent `glomers sweep` command.
-    pub(super) settings: Settings,
-    pub(super) jobs: Option<NonZero<usize>>,
-    pub(super) is_quiet: bool,
-    /// The result of its probe, which runs at most once.
-    pub(super) subject: OnceCell<Subject>,
-}
-
-/// The seeds that a stage has run.
-#[derive(Default)]
+/// The seeds that a stage has run. Costs are fractions of the budget.
+#[derive(Clone, Copy, Default)]
 struct Progress {
-    fates: Vec<Fate>,
-    /// The verdict on the first inconclusive seed, as a sentence.
-    first_inconclusive: Option<String>,
-    work: u64,
-    /// The estimated work of the next seed.
-    next_work: u64,
+    seeds: u64,
+    cost: f64,
+    /// Whether a single seed has exceeded the stage's allowance.
+    is_abandoned: bool,
 }
 
-/// What became of a seed that has not failed, in the order of the summary.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Fate {
-    Passed,
-    NoStall,
-    NoVirtualTime,
-    OverBudget,
-    Inconclusive,
-}
+impl<'a> Search<'a> {
+    pub(super) fn new(stages: &'a [Stage], budget: Budget) -> Self {
+        let stages = stages.iter().map(|stage| (stage, Progress::default())).collect();
+        Self { stages, summary: Summary::default(), budget }
+    }
 
-impl Search {
-    pub(super) fn new(stages: Vec<Stage>) -> Self {
-        Self {
-            is_virtual: !stages.is_empty() && has_virtual_time(),
-            stages: stages.into_iter().map(|stage| (stage, Progress::default())).collect(),
+    /// Runs a seed out of turn, if the search has it. That changes neither the summary nor, if it
+    /// passes, the budget, so the result does not depend on earlier commands.
+    pub(super) fn run_seed(&mut self, stage: usize, seed: u64) -> Result<(), Stop> {
+        let Some((stage, _)) = self.stages.get(stage) else { return Ok(()) };
+        if !stage.sweep.seeds.contains(&seed) {
+            return Ok(());
+        }
+
+        let max_work = self.budget.work_until(END_OF_SEARCH);
+        let see = |_: &SeedResult, _| ControlFlow::Continue(());
+        match self.budget.exempt(|| sweep(stage, seed..seed + 1, max_work, see))? {
+            SweepEnd::Violation(run) => Err(stage.explain(*run, &mut self.budget)),
+            SweepEnd::NoViolation | SweepEnd::OverBudget => Ok(()),
         }
     }
 
-    /// Whether it has any run under virtual time.
-    pub(super) fn is_virtual(&self) -> bool {
-        self.is_virtual
-    }
-
-    /// Runs a seed out of turn, if the search has it. This changes neither the budget nor the
-    /// summary.
-    pub(super) fn run_seed(&self, stage: usize, seed: u64) -> Result<(), Stop> {
-        match self.stages.get(stage) {
-            Some((stage, _)) if self.is_virtual && stage.sweep.seeds.contains(&seed) => {
-                stage.run(seed..seed + 1, stage.sweep.budget, &mut Progress::default())
-            }
-            _ => Ok(()),
-        }
-    }
-
-    /// Runs one seed of each stage. Without virtual time, no others follow.
+    /// Runs one seed of each stage.
     pub(super) fn run_first_seeds(&mut self) -> Result<(), Stop> {
-        for (stage, progress) in &mut self.stages {
-            let Sweep { seeds, budget, kind, .. } = stage.sweep;
-            if self.is_virtual {
-                stage.run(seeds.start..seeds.start + 1, *budget, progress)?;
-            } else if !kind.needs_supervisor() {
-                stage.run_in_real_time(seeds.start, progress)?;
-            }
-        }
-        Ok(())
+        (0..self.stages.len()).try_for_each(|index| self.advance(index, 1))
     }
 
     /// Runs the remaining seeds, and returns the summary.
-    pub(super) fn finish(&mut self) -> Result<String, Stop> {
-        let mut unspent = 0;
-        for (stage, progress) in &mut self.stages {
-            let seeds = &stage.sweep.seeds;
-            if !self.is_virtual {
-                progress.fates.resize(seeds.clone().count(), Fate::NoVirtualTime);
-            } else if stage.applies()? {
-                // A stage also gets what earlier ones have left.
-                let budget = stage.sweep.budget.saturating_add(unspent);
-                stage.run(
-                    seeds.start + progress.fates.len() as u64..seeds.end,
-                    budget,
-                    progress,
-                )?;
-                progress.fates.resize(seeds.clone().count(), Fate::OverBudget);
-                unspent = progress.unspent(budget);
+    pub(super) fn finish(&mut self) -> Result<Summary, Stop> {
+        for index in 0..self.stages.len() {
+            let stage = self.stages[index].0;
+            self.advance(index, stage.seed_count())?;
+            if stage.applies()? {
+                let skipped = stage.seed_count() - self.stages[index].1.seeds;
+                self.summary.add(Fate::OverBudget, stage.sweep.kind, skipped);
             }
         }
-        Ok(self.summary())
+        Ok(std::mem::take(&mut self.summary))
     }
 
-    fn summary(&self) -> String {
-        let mut counts = BTreeMap::<_, BTreeMap<_, _>>::new();
-        for (stage, progress) in &self.stages {
-            for fate in &progress.fates {
-                *counts.entry(*fate).or_default().entry(stage.sweep.kind).or_default() += 1;
-            }
+    /// Runs a stage until it has had `count` seeds, a violation, or its share of the budget.
+    fn advance(&mut self, index: usize, count: u64) -> Result<(), Stop> {
+        let stage = self.stages[index].0;
+        let later_needs = self.stages[index + 1..].iter().map(|(stage, it)| it.need(stage));
+        let spent = self.budget.spent();
+        let end = spent + allowance(END_OF_SEARCH - spent, &Vec::from_iter(later_needs));
+
+        let (progress, summary) = (&mut self.stages[index].1, &mut self.summary);
+        let ended = if stage.sweep.kind.is_of_task() {
+            let unlimited = &mut Budget::start(true);
+            self.budget.exempt(|| progress.advance(stage, count, end.max(1.0), unlimited, summary))
+        } else {
+            progress.advance(stage, count, end, &mut self.budget, summary)
+        };
+        match ended? {
+            SweepEnd::Violation(run) => return Err(stage.explain(*run, &mut self.budget)),
+            SweepEnd::OverBudget => progress.is_abandoned = true,
+            SweepEnd::NoViolation => {}
         }
-        let reason = self.stages.iter().find_map(|(_, it)| it.first_inconclusive.as_deref());
-        let reason = reason.map(|sentence| format!("The first such run: {}", escape(sentence)));
-        let sentences = counts.iter().map(|(fate, runs)| fate.sentence(runs));
-        Vec::from_iter(sentences.chain(reason)).join(" ")
+        Ok(())
     }
 }
 
 impl Progress {
-    fn add(&mut self, fate: Fate, sentence: &str, work: u64) {
-        if fate == Fate::Inconclusive && self.first_inconclusive.is_none() {
-            self.first_inconclusive = sentence.lines().next().map(str::to_owned);
+    /// What the remaining seeds will cost. `None` before the first one.
+    fn need(self, stage: &Stage) -> Option<f64> {
+        if self.is_abandoned || stage.is_known_not_to_apply() {
+            return Some(0.0);
         }
-        self.fates.push(fate);
-        self.work += work;
-        self.next_work = work;
+        (self.seeds > 0).then(|| self.mean_cost() * (stage.seed_count() - self.seeds) as f64)
     }
 
-    /// A seed that exceeds the budget spends all of it.
-    fn unspent(&self, budget: u64) -> u64 {
-        if self.next_work > budget { 0 } else { budget.saturating_sub(self.work) }
+    fn mean_cost(self) -> f64 {
+        self.cost / self.seeds.max(1) as f64
     }
 
-    fn can_continue(&self, budget: u64) -> bool {
-        self.next_work <= self.unspent(budget)
+    /// Runs seeds until there have been `count`, or the next one would spend more than `end`.
+    fn advance(
+        &mut self,
+        stage: &Stage,
+        count: u64,
+        end: f64,
+        budget: &mut Budget,
+        summary: &mut Summary,
+    ) -> Result<SweepEnd, CliError> {
+        let is_affordable = budget.spent() + self.mean_cost() < end;
+        if self.seeds >= count || self.is_abandoned || !is_affordable || !stage.applies()? {
+            return Ok(SweepEnd::NoViolation);
+        }
+
+        let (kind, first) = (stage.sweep.kind, stage.sweep.seeds.start);
+        let total = Some(stage.seed_count());
+        let mut bar = SearchProgress::new(kind.phrase(), "seed", total, stage.is_quiet);
+        let (max_work, mut spent) = (budget.work_until(end), budget.spent());
+        let ended = sweep(stage, first + self.seeds..first + count, max_work, |result, work| {
+            summary.add_run(fate(result), kind, &result.sentence);
+            budget.charge(work);
+            let before = std::mem::replace(&mut spent, budget.spent());
+            self.cost += spent - before;
+            self.seeds += 1;
+            bar.show(self.seeds);
+            if spent + self.mean_cost() < end {
+                ControlFlow::Continue(())
+            } else {
+                ControlFlow::Break(())
+            }
+        })?;
+        if matches!(ended, SweepEnd::OverBudget) {
+            budget.charge(max_work.min(budget.work_until(end)));
+        }
+        Ok(ended)
     }
 }
 
-impl Fate {
-    fn of(result: &SeedResult) -> Self {
-        match result.validity {
-            Verdict::Valid if result.stalls == Some(0) => Self::NoStall,
-            Verdict::Valid => Self::Passed,
-            _ => Self::Inconclusive,
-        }
-    }
+enum SweepEnd {
+    NoViolation,
+    Violation(Box<UnstoredRun>),
+    /// One seed needed more work than allowed.
+    OverBudget,
+}
 
-    fn sentence(self, runs: &BTreeMap<SweepKind, u64>) -> String {
-        let lead = match self {
-            Self::Passed => "The node also passes",
-            Self::NoStall => "Not tried, because no thread could be stalled:",
-            Self::NoVirtualTime => "Not tried, because this system has no virtual time:",
-            Self::OverBudget => {
-                "Not tried, because the node's system calls and messages used up the search's \
-                 budget:"
-            }
-            Self::Inconclusive => "Not tried in full, because a check was inconclusive:",
-        };
-        let runs = runs
-            .iter()
-            .map(|(kind, runs)| format!("{} with {}", count(*runs, "run"), kind.phrase()));
-        let mut runs = Vec::from_iter(runs);
-        if let [_, .., last] = &mut runs[..] {
-            last.insert_str(0, "and ");
+/// Runs seeds of a stage until one has a violation. `see` gets the others, with their work.
+fn sweep(
+    stage: &Stage,
+    seeds: Range<u64>,
+    max_work: u64,
+    mut see: impl FnMut(&SeedResult, u64) -> ControlFlow<()>,
+) -> Result<SweepEnd, CliError> {
+    let campaign = stage.campaign(stage.probe()?.clone(), Some(max_work))?;
+    let (executor, backlog) = (stage.executor(), Backlog::default());
+    let mut end = SweepEnd::NoViolation;
+    let see = |result: SeedResult, run: Option<UnstoredRun>| {
+        let run = run.expect("every run is wanted");
+        if result.validity == Verdict::Invalid && has_violation(run.conclusion()) {
+            end = SweepEnd::Violation(Box::new(run));
+            return ControlFlow::Break(());
         }
-        format!("{lead} {}.", runs.join(", "))
+        see(&result, run.work())
+    };
+
+    let program = &stage.settings.program;
+    match seeds::sweep(&executor, program, &campaign, seeds, &backlog, |_| true, see) {
+        Ok(()) => Ok(end),
+        Err(ExecuteError::OverBudget) => Ok(SweepEnd::OverBudget),
+        Err(error) => Err(error.into()),
     }
 }
 
-impl Stage {
-    fn limits(&self) -> Limits {
-        let is_set = |name: &str| self.sweep.options.contains(&format!("--{name} "));
-        Limits { is_official: true, ..limits::of_options(&is_set) }
-    }
-
-    fn probe(&self) -> Result<&Subject, ExecuteError> {
-        if let Some(subject) = self.subject.get() {
-            return Ok(subject);
-        }
-        let subject = match probe(&self.plan, &self.limits(), &self.settings.executor(None)) {
-            Ok(subject) => subject,
-            Err(ProbeError::FailsWithoutFaults(_) | ProbeError::State(_)) => Subject::default(),
-            Err(ProbeError::Execute(error)) => return Err(error),
-        };
-        Ok(self.subject.get_or_init(|| subject))
-    }
-
-    fn applies(&self) -> Result<bool, ExecuteError> {
-        Ok(self.sweep.kind != SweepKind::Stalls || self.probe()?.has_threads)
-    }
-
-    /// The seeds that `glomers sweep` runs with the same options.
-    fn campaign(&self, subject: Subject, max_work: Option<u64>) -> Result<Campaign, CliError> {
-        let limits = Limits { max_work, ..self.limits() };
-        Campaign::new(self.plan.clone().into_plan(), limits, subject).map_err(CliError::Arguments)
-    }
-
-    fn run_in_real_time(&self, seed: u64, progress: &mut Progress) -> Result<(), Stop> {
-        let run = self.campaign(Subject::default(), None)?.seed(seed)?;
-        let request = Request { clock: test::clock(false), ..self.settings.request(run.plan()) };
-        let report = test::run_on_terminal(&request, self.is_quiet)?;
-        let fate = match exit_status(&report) {
-            ExitStatus::Valid => Fate::Passed,
-            ExitStatus::Interrupted { .. } => return Err(ExecuteError::Canceled.into()),
-            _ if has_violation(&report.conclusion) => return Err(self.failure(seed, report)),
-            _ => Fate::Inconclusive,
-        };
-        progress.add(fate, &report.conclusion.sentence, 0);
-        Ok(())
-    }
-
-    /// Runs these seeds until one has a violation, or the stage has spent `budget`.
-    fn run(&self, seeds: Range<u64>, budget: u64, progress: &mut Progress) -> Result<(), Stop> {
-        if seeds.is_empty() || !progress.can_continue(budget) || !self.applies()? {
-            return Ok(());
-        }
-        let Self { sweep: Sweep { kind, seeds: all, .. }, settings, .. } = self;
-        let campaign = self.campaign(self.probe()?.clone(), Some(budget))?;
-        let total = Some(all.end - all.start);
-        let mut bar = SearchProgress::new(kind.phrase(), "seed", total, self.is_quiet);
-        let mut failed = None;
-        let see = |result: SeedResult, run: Option<UnstoredRun>| {
-            let work = run.as_ref().map_or(0, UnstoredRun::work);
-            let is_invalid = result.validity == Verdict::Invalid;
-            failed = run.filter(|run| is_invalid && has_violation(run.conclusion()));
-            if failed.is_some() {
-                return ControlFlow::Break(());
-            }
-            progress.add(Fate::of(&result), &result.sentence, work);
-            bar.show(progress.fates.len() as u64);
-            match progress.can_continue(budget) {
-                true => ControlFlow::Continue(()),
-                false => ControlFlow::Break(()),
-            }
-        };
-        let executor = settings.executor(self.jobs);
-        let (program, backlog) = (&settings.program, Backlog::default());
-        match seeds::sweep(&executor, program, &campaign, seeds, &backlog, |_| true, see) {
-            Err(ExecuteError::OverBudget) => progress.next_work = budget.saturating_add(1),
-            ended => ended?,
-        }
-        drop(bar);
-        let Some(run) = failed else { return Ok(()) };
-        let seed = run.seed;
-        let found = settings.store_seed(run)?;
-        let report = match kind.has_many_faults() {
-            true => isolate_fault(found, settings, &executor)?,
-            false => found,
-        };
-        Err(self.failure(seed, report))
-    }
-
-    fn failure(&self, seed: u64, report: Report) -> Stop {
-        Stop::Failed(Step::Seed { stage: self.index, seed }, Box::new(report))
+fn fate(result: &SeedResult) -> Fate {
+    match result.validity {
+        Verdict::Valid if result.stalls == Some(0) => Fate::NoStall,
+        Verdict::Valid => Fate::Passed,
+        _ => Fate::Inconclusive,
     }
 }
 

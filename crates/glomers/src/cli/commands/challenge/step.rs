@@ -51,9 +51,28 @@ impl Reduction {
 
 /// Why the remaining steps don't run.
 pub(super) enum Stop {
-    /// This stored run keeps the challenge from passing.
-    Failed(Step, Box<Report>),
+    Failed(Box<Failed>),
     Error(CliError),
+}
+
+/// A stored run that keeps the challenge from passing.
+pub(super) struct Failed {
+    pub(super) step: Step,
+    pub(super) report: Report,
+    /// The conditions without which a replay has passed, each as a phrase to follow "with".
+    pub(super) conditions: Vec<&'static str>,
+}
+
+impl Failed {
+    pub(super) fn new(step: Step, report: Report) -> Self {
+        Self { step, report, conditions: Vec::new() }
+    }
+}
+
+impl From<Failed> for Stop {
+    fn from(failed: Failed) -> Self {
+        Self::Failed(Box::new(failed))
+    }
 }
 
 impl<E: Into<CliError>> From<E> for Stop {

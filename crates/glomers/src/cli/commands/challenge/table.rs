@@ -3,9 +3,10 @@
 use glomers_check::Validity;
 use glomers_protocol::text;
 use glomers_workbench::plan::expectation::Expectation;
-use glomers_workbench::verdict::WarningKind;
+use glomers_workbench::verdict::{Failure, WarningKind};
 
-use super::step::Step;
+use super::step::{Failed, Step};
+use super::summary::Summary;
 use super::{Task, next};
 use crate::cli::terminal::verdict::{self, Detail, full, metrics};
 use crate::course::challenges::Challenge;
@@ -31,11 +32,6 @@ impl Outcome<'_> {
         self.passed.len() == self.tasks.len()
     }
 
-    /// What a stage of the search adds, as a phrase to follow "with".
-    fn condition(&self, stage: usize) -> &'static str {
-        self.task().search[stage].0.kind.phrase()
-    }
-
     fn subject(&self) -> String {
         let Task { title, challenge, .. } = self.task();
         match challenge {
@@ -57,17 +53,18 @@ impl Outcome<'_> {
     }
 
     /// Like [`overview_row`], for the step that has failed.
-    pub(super) fn failed_row(&self, step: Step, report: &Report) -> String {
+    pub(super) fn failed_row(&self, Failed { step, report, .. }: &Failed) -> String {
         let title = self.task().title;
-        match step {
+        match *step {
             Step::Reduced(_) => row(title, report),
             Step::Official(index) => overview_row(&self.tasks[index], report),
-            Step::Seed { stage, .. } => row(&format!("{title}, {}", self.condition(stage)), report),
+            Step::Seed { .. } => row(&format!("{title}, search"), report),
         }
     }
 
     /// The end of the report on the step that has failed.
-    pub(super) fn footer(&self, step: Step, report: &Report) -> String {
+    pub(super) fn footer(&self, failed: &Failed) -> String {
+        let Failed { step, report, .. } = failed;
         let mut rows = verdict::next::commands(report, self.is_single);
         if let Some(Challenge { number, .. }) = self.task().challenge
             && report.conclusion.validity == Validity::Invalid
@@ -83,16 +80,24 @@ impl Outcome<'_> {
             rows.insert(0, ("test", format!("the official one, but with {name} {value}")));
         }
         let last_line = match step {
-            Step::Seed { stage, .. } => format!(
-                "{} {}{} with {}.",
-                self.subject(),
-                if self.passes_official_tests() { "passes the official test, but " } else { "" },
-                verdict::colored("fails", Validity::Invalid),
-                self.condition(stage)
-            ),
+            Step::Seed { .. } => self.last_line_of_search(failed),
             _ => verdict::last_line(&self.subject(), report),
         };
         format!("{}\n{last_line}\n", verdict::rows(&rows))
+    }
+
+    /// Names the conditions that the failure needs, or else its kind. The seed is omitted, because
+    /// it is not the one that `--seed` sets.
+    fn last_line_of_search(&self, Failed { report, conditions, .. }: &Failed) -> String {
+        let but = if self.passes_official_tests() { "passes the official test, but " } else { "" };
+        let fails = verdict::colored("fails", Validity::Invalid);
+        let how = if conditions.is_empty() {
+            let kind = report.conclusion.failure.as_ref().map(Failure::summary);
+            format!("its search: {}", text::escape(&kind.unwrap_or_default()))
+        } else {
+            format!("with {}", conditions.join(" and "))
+        };
+        format!("{} {but}{fails} {how}.", self.subject())
     }
 
     /// The challenge's unofficial goal for a metric, and whether the run reaches it.
@@ -104,7 +109,12 @@ impl Outcome<'_> {
     }
 
     /// The report on a pass, with the metrics and the `summary` of the search.
-    pub(super) fn success(&self, summary: &str, detail: Detail, columns: Option<usize>) -> String {
+    pub(super) fn success(
+        &self,
+        summary: &Summary,
+        detail: Detail,
+        columns: Option<usize>,
+    ) -> String {
         if detail == Detail::Verdict {
             return self.passed.iter().map(|(_, run)| verdict::headline(run, columns)).collect();
         }
@@ -121,8 +131,9 @@ impl Outcome<'_> {
             let lines = metrics::targets(report).into_iter().chain(others);
             parts.push(lines.map(|line| full::paragraph(&line, "  ", "    ", columns)).collect());
         }
-        if !summary.is_empty() {
-            parts.push(full::paragraph(summary, "", "", columns));
+        let sentences = summary.to_string();
+        if !sentences.is_empty() {
+            parts.push(full::paragraph(&sentences, "", "", columns));
         }
         let Task { challenge, program, .. } = self.task();
         if challenge.is_some() && self.task().scored_challenge().is_none() {
@@ -143,8 +154,25 @@ impl Outcome<'_> {
             }
             None => passed + "\n",
         });
+        parts.extend(self.skipped_runs(summary, columns));
         parts.retain(|part| !part.is_empty());
         parts.join("\n")
+    }
+
+    /// The last line of a pass that has skipped much of its search.
+    fn skipped_runs(&self, summary: &Summary, columns: Option<usize>) -> Option<String> {
+        let (skipped, possible) = summary.much_skipped()?;
+        let Task { title, program, is_default_program, .. } = self.task();
+        let command = if *is_default_program {
+            shell::own(&format!("challenge {title} --full"))
+        } else {
+            next::with_program(&format!("{title} --full"), program)
+        };
+        let sentence =
+            format!("{skipped} of the search's {possible} runs were skipped. To run all:");
+        let fits = columns.is_none_or(|it| wrap::width(&sentence) + wrap::width(&command) < it);
+        let separator = if fits { " " } else { "\n  " };
+        Some(format!("{sentence}{separator}{}\n", text::escape(&command)))
     }
 }
 

@@ -5,6 +5,8 @@ use std::path::Path;
 use glomers_workbench::internal::has_single_fault;
 use glomers_workbench::plan::Plan;
 use glomers_workbench::regressions::fails;
+use glomers_world::ClockKind;
+use glomers_world::internal::has_virtual_time;
 
 use crate::execution::Report;
 use crate::platform::system;
@@ -69,11 +71,11 @@ pub(crate) fn commands_for(
 
 /// Whether `glomers shrink` may find something to remove from a stored run.
 pub(crate) fn can_shrink(report: &Report) -> bool {
-    let has_virtual_time = glomers_world::HAS_SUPERVISOR || cfg!(target_os = "wasi");
     // If no operation succeeded, every run fails the same way.
     let can_pass = report.conclusion.counts.ok > 0 || is_compared(report);
     let is_minimal = plan_of(report).as_ref().is_some_and(has_single_fault);
-    has_virtual_time && report.conclusion.failure.is_some() && can_pass && !is_minimal
+    let is_worthwhile = report.conclusion.failure.is_some() && can_pass && !is_minimal;
+    is_worthwhile && (report.clock == ClockKind::Virtual || has_virtual_time())
 }
 
 fn plan_of(report: &Report) -> Option<Plan> {
