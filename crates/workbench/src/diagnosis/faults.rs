@@ -79,8 +79,8 @@ fn kills_and_pauses(run: &Recording) -> Vec<Disruption<'_>> {
     faults
 }
 
-/// The steps for the faults of a period, the most relevant first: those that the steps of the
-/// cause refer to, then those that stop a node or a link, and among equals the latest.
+/// The steps for faults, the most relevant first. Those of the period lead: those that the steps of
+/// the cause refer to, then those that stop a node or a link, and among equals the latest.
 pub(super) fn steps(
     run: &Recording,
     mut faults: Vec<Disruption<'_>>,
@@ -91,7 +91,7 @@ pub(super) fn steps(
     faults.compact_sort_by_key(|fault| {
         let is_cited = cause.iter().any(|step| fault.explains(step));
         let is_total = fault.rule().is_none_or(Fault::is_partition);
-        std::cmp::Reverse((is_cited, is_total, fault.began))
+        std::cmp::Reverse((fault.overlaps(period), is_cited, is_total, fault.began))
     });
     let key_faults = if is_shrunk { KEY_FAULTS_OF_SHRUNK } else { KEY_FAULTS };
     let mut steps = Vec::new();

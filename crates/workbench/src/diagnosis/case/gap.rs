@@ -130,7 +130,8 @@ pub(super) fn find<'a>(case: &mut Case<'a>) -> Vec<Gap<'a>> {
     gaps.filter(|gap| kind != Some(FindingKind::Diverged) || is_missing(gap)).collect()
 }
 
-/// The gap between a read of a register and the last write that was acknowledged before it.
+/// The gap between a read of a register and the last write that was acknowledged before it. The
+/// writes that the finding cites come first, because its sentence is about them.
 fn of_register<'a>(case: &mut Case<'a>) -> Option<Gap<'a>> {
     let (run, read) = (case.run, case.last_request()?);
     let key = values::plain(&read.field("key")?);
@@ -140,7 +141,7 @@ fn of_register<'a>(case: &mut Case<'a>) -> Option<Gap<'a>> {
         (completion.is_ok() && *at < read.sent && value.key.as_ref() == Some(&key))
             .then_some((*at, write, value))
     });
-    let latest = acknowledged.max_by_key(|(at, ..)| *at);
+    let acknowledged = Vec::from_iter(acknowledged);
     let from = read.field("from").map(|from| ClientValue::new(read.field("key").as_ref(), &from));
     let is_refused = run.acknowledgment(read).is_none();
     case.observed = from.clone().filter(|_| !is_refused).or_else(|| run.returned(read).pop());
@@ -151,7 +152,11 @@ fn of_register<'a>(case: &mut Case<'a>) -> Option<Gap<'a>> {
         Some(expected) => value == expected,
         None => Some(value) != case.observed.as_ref(),
     };
-    let (_, write, value) = latest.filter(|(.., value)| is_missed(value))?;
+    let is_cited = |write: &Transfer| case.requests.iter().any(|cited| cited.index == write.index);
+    let cited = acknowledged.iter().filter(|(_, write, _)| is_cited(write));
+    let latest = [cited.max_by_key(|(at, ..)| *at), acknowledged.iter().max_by_key(|(at, ..)| *at)];
+    let (_, write, value) =
+        latest.into_iter().flatten().find(|(.., value)| is_missed(value))?.clone();
     case.writes.push((case.values.len(), write));
     case.values.push(value.clone());
     Gap::new(run, &value, write, read)

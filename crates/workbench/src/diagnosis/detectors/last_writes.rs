@@ -14,6 +14,7 @@ use super::services::{has_wrong_sum, is_update};
 use crate::diagnosis::case::{Case, Ledger};
 use crate::diagnosis::evidence::{Evidence, EvidenceKind};
 use crate::diagnosis::recording::{Call, Transfer};
+use crate::diagnosis::step::Step;
 use crate::diagnosis::store::{Access, Effect, SEQ_KV};
 use crate::diagnosis::values::plain;
 use crate::diagnosis::wording::{and, key, kind, name, seconds, short_value, value};
@@ -100,12 +101,11 @@ pub(super) fn describe(case: &Case<'_>) -> Option<Evidence> {
     };
     let mut keys = FxHashSet::default();
     reads.retain(|read| keys.insert(read.access.key));
-    evidence
-        .details
-        .extend(reads.iter().take(MAX_KEYS).filter_map(|read| list_writes(case, read.access)));
+    let listed = reads.iter().take(MAX_KEYS);
+    evidence.details.extend(listed.filter_map(|read| list_writes(case, read.access)));
     if reads.len() > MAX_KEYS {
         let rest = count((reads.len() - MAX_KEYS) as u64, "more key");
-        evidence.details.push(text!("{} also read {rest}.", name(&first.request.dest)));
+        evidence.details.push(text!("{} also used {rest}.", name(&first.request.dest)));
     }
     Some(evidence)
 }
@@ -157,55 +157,67 @@ fn current_read<'a>(
     Handled { request, access: read }: Handled<'a>,
     cited: Option<Handled<'a>>,
 ) -> Evidence {
-    let (run, latest) = (case.run, case.store().previous(read));
+    let latest = case.store().previous(read);
+    let service = name(&read.request.dest);
+    let action = match read.request.kind() {
+        Some("read") => text!("read key {} from {}", key(read), service),
+        _ => text!("sent a `cas` of key {} to {}", key(read), service),
+    };
     let origin = match latest {
-        Some(latest) => text!(
-            "The last write was by {} at {}",
-            name(latest.node()),
-            seconds(latest.reply.sent.time)
-        ),
+        Some(latest) => {
+            let time = seconds(latest.reply.sent.time);
+            text!("The last write was by {} at {}", name(latest.node()), time)
+        }
         None => text!("No node had written it yet"),
     };
-    let mut sentence = text!(
-        "While {} handled the `{}`, it read key {} from {}. {}.",
-        name(&request.dest),
-        kind(request),
-        key(read),
-        name(&read.request.dest),
-        origin
-    );
+    let (node, kind) = (name(&request.dest), kind(request));
+    let sentence = text!("While {} handled the `{kind}`, it {}. {}.", node, action, origin);
 
-    let change = cited.map(|cited| cited.access);
-    let end = read.reply.sequence();
-    let earlier = case.store().changes_before(read).filter(|write| write.is_ordered());
-    let mut accesses = vec![change, latest, Some(read)];
-    let mut steps = Vec::new();
-    let overwrite = match change {
-        Some(change) => Overwrite::of_change(case, change, end),
+    match describe_loss(case, read, cited) {
+        Some((loss, steps)) => {
+            Evidence::fact(EvidenceKind::LastWrites, text!("{} {}", sentence, loss)).steps(steps)
+        }
+        None => {
+            let accesses = [cited.map(|cited| cited.access), latest, Some(read)];
+            let requests = Vec::from_iter(accesses.into_iter().flatten().map(|it| it.request));
+            Evidence::fact(EvidenceKind::LastWrites, sentence).steps(case.run.show(&requests))
+        }
+    }
+}
+
+/// An earlier write of a key that may have lost an update, although that is not proven.
+fn describe_loss<'a>(
+    case: &'a Case<'_>,
+    read: &'a Access<'a>,
+    cited: Option<Handled<'a>>,
+) -> Option<(Text, Vec<Step>)> {
+    // A proven loss has its own sentence.
+    if blind_write(case).is_some() {
+        return None;
+    }
+    let overwrite = match cited {
+        Some(cited) => Overwrite::of_change(case, cited.access, read.reply.sequence()),
         // A counter depends on all writes.
-        None => earlier.filter(|_| case.ledger.is_some()).find_map(|it| Overwrite::new(case, it)),
+        None if case.ledger.is_some() && read.is_ordered() => {
+            case.store().changes_before(read).find_map(|write| Overwrite::new(case, write))
+        }
+        None => None,
     };
     if let Some(overwrite) = overwrite {
-        // If it is the cause, `blind_write` has reported it.
-        if blind_write(case).is_none() {
-            let time = seconds(overwrite.write.reply.sent.time);
-            sentence = text!("{} At {}, {}", sentence, time, overwrite.sentence(run));
-            steps = overwrite.steps(run);
-        }
-    } else if let Some(cited) = cited
-        && let Some(next) = unread_successor(case, cited.access, read)
-    {
-        sentence = text!(
-            "{} The write during the `{}` was replaced by {} at {}, without a read in between.",
-            sentence,
-            kind(cited.request),
-            name(next.node()),
-            seconds(next.reply.sent.time)
-        );
-        accesses = vec![change, Some(next), Some(read)];
+        let time = seconds(overwrite.write.reply.sent.time);
+        let sentence = text!("At {}, {}", time, overwrite.sentence(case.run));
+        return Some((sentence, overwrite.steps(case.run)));
     }
-    steps.extend(run.show(&Vec::from_iter(accesses.into_iter().flatten().map(|it| it.request))));
-    Evidence::fact(EvidenceKind::LastWrites, sentence).steps(steps)
+
+    let Handled { request, access: change } = cited?;
+    let next = unread_successor(case, change, read)?;
+    let sentence = text!(
+        "The write during the `{}` was replaced by {} at {}, without a read in between.",
+        kind(request),
+        name(next.node()),
+        seconds(next.reply.sent.time)
+    );
+    Some((sentence, case.run.show(&[change.request, next.request, read.request])))
 }
 
 /// The `write` that followed a change before `read`, if its node did not read the key in between.
@@ -247,7 +259,7 @@ fn list_writes<'a>(case: &'a Case<'_>, read: &Access<'a>) -> Option<Text> {
         None => Text::default(),
     };
     Some(text!(
-        "{noun} of key {} in {} before that read: {}.{}",
+        "{noun} of key {} in {} until then: {}.{}",
         key(read),
         name(&read.request.dest),
         and(writes),

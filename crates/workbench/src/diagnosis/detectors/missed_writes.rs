@@ -115,8 +115,12 @@ pub(super) fn unreachable(case: &Case<'_>) -> Option<Evidence> {
     let run = case.run;
     case.gaps.iter().find_map(|gap| {
         let missing = gap.is_of_set().then(|| (gap.value.clone(), gap.reader().clone()));
-        let evidence =
-            explain_unreachable(run, gap.write, gap.read, &gap.value.to_string().into(), missing)?;
+        // The values of a register repeat, so the node may know the value from another write.
+        let subject = match case.question.is_about_register() {
+            true => text!("the write of {} at {}", gap.value.bare(), seconds(gap.write.sent.time)),
+            false => gap.value.to_string().into(),
+        };
+        let evidence = explain_unreachable(run, gap.write, gap.read, &subject, missing)?;
         Some(advise(run, gap, evidence.steps(run.show_lacking(gap.read, &gap.value))))
     })
 }
