@@ -64,6 +64,12 @@ impl Settings {
     pub(super) fn record(&self, plan: &CheckedPlan) -> Result<Report, CliError> {
         Ok(execution::run(&self.request(plan), &mut Terminal::quiet(plan))?)
     }
+
+    /// Like [`Self::record`], for a shrunk plan. Its report lists every fault.
+    pub(super) fn record_shrunk(&self, plan: &CheckedPlan) -> Result<Report, CliError> {
+        let request = Request { is_shrunk: true, ..self.request(plan) };
+        Ok(execution::run(&request, &mut Terminal::quiet(plan))?)
+    }
 }
 
 /// The options that describe a test, for `test` and `sweep`.

@@ -88,7 +88,11 @@ impl ShrinkArguments {
         let last_line =
             format!("{} {}\n", headline(Validity::Invalid), escape(smallest.sentence()));
         let choices = choices(&shrunk, smallest.sentence());
-        let store = || record_with_progress(shrunk.replay.checked(), "shrink", &settings);
+        let plan = shrunk.replay.checked();
+        let store = || match plan.has_test() {
+            true => record_with_progress(plan, "shrink", &settings),
+            false => settings.record_shrunk(plan),
+        };
         let stored = executor.check().is_ok().then(store);
         let Some(report) = stored.filter(|_| executor.check().is_ok()).transpose()? else {
             // After a signal, the smallest run has no complete directory.
@@ -159,11 +163,12 @@ fn print_account(report: &Report, plan: &Plan) -> Result<(), CliError> {
     Ok(())
 }
 
-/// A trail has only the faults near its operations, but the failure needs each one that remains.
+/// The steps may omit faults, but the failure needs each one that remains.
 fn describe_faults(plan: &Plan, trail: Option<&Trail>) -> String {
     let steps = trail.into_iter().flat_map(|trail| &trail.steps);
     let faults = plan.nemesis_script.iter().flat_map(|script| script.text().lines());
-    if faults.clone().count() <= steps.filter(|step| step.is_fault()).count() {
+    let shown = steps.filter(|step| step.is_fault() && step.is_essential()).count();
+    if faults.clone().count() <= shown {
         return String::new();
     }
     let mut text = "The faults that remain:\n".to_owned();

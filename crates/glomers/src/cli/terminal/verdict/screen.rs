@@ -7,7 +7,7 @@ use glomers_check::{Finding, FindingKind, RemarkKind};
 use glomers_protocol::{NodeId, text};
 use glomers_workbench::diagnosis::EvidenceKind;
 use glomers_workbench::diagnosis::trail::{Step, Trail};
-use glomers_workbench::internal::{Policy, needed_values};
+use glomers_workbench::internal::{Policy, is_explained, needed_values};
 
 use super::full::{self, sections};
 use super::steps::{self, Line, omitted};
@@ -51,9 +51,10 @@ pub(super) fn explanation(
     let details = conclusion.findings.iter().find(is_details).map(|finding| &finding.sentence);
     let notes = notes(report);
     // The proof and its faults come before any explanation, and the steps of a cause before advice.
-    let is_explained = trail.is_some_and(|trail| trail.cause().is_some());
+    let has_cause = trail.is_some_and(|trail| trail.cause().is_some());
     let essential = essential_count(trail);
-    let wanted = trail.filter(|_| is_explained).map_or(0, |it| it.key_steps(essential + 2).len());
+    let wanted =
+        trail.filter(|it| is_explained(it)).map_or(0, |it| it.key_steps(essential + 2).len());
     let wanted =
         trail.filter(|_| has_test(report)).map_or(wanted, |it| it.key_steps(MAX_STEPS + 2).len());
     let rows_for = |steps: usize| match steps {
@@ -81,7 +82,7 @@ pub(super) fn explanation(
         screen.section(|screen| screen.whole(full::hint(report), "hint: ", HINT_ROWS))
     });
     // Without a known cause, a node's last output is more useful than the other steps.
-    if !is_explained {
+    if !has_cause {
         excerpt = screen.keeping(story_rows + note_rows, quote);
     }
     let experiment = |screen: &mut Screen| {
@@ -96,7 +97,7 @@ pub(super) fn explanation(
     });
     let note_rows = if screen.rows >= story_rows + note_rows { note_rows } else { 0 };
     let steps = screen.keeping(note_rows, |screen| screen.section(|it| it.steps(report)));
-    if is_explained && !is_crash_first {
+    if has_cause && !is_crash_first {
         excerpt = screen.keeping(note_rows, quote);
     }
     let notes = screen.section(|screen| screen.notes(&notes));
@@ -241,7 +242,7 @@ impl Screen {
         let states = trail.states().map(ToString::to_string);
         let mut facts = trail.conclusions.clone();
         facts.retain(|fact| Some(fact) != states.as_ref());
-        let cause = trail.cause().map_or_else(|| facts.join(" "), ToString::to_string);
+        let cause = trail.cause().map_or_else(|| leading_facts(&facts), ToString::to_string);
         let cause = if cause.is_empty() { cause } else { self.clipped(&cause, "", "", CAUSE_ROWS) };
         let values = needed_values(trail).map(ToString::to_string);
         cause + &self.whole(states, "", STATES_ROWS) + &self.whole(values, "", VALUES_ROWS)
@@ -279,7 +280,7 @@ impl Screen {
             // Steps are shortened to make room for those of a cause, but not for mere context.
             let has_context = limit > essential.max(1)
                 && !has_test(report)
-                && trail.is_some_and(|it| it.cause().is_none());
+                && trail.is_some_and(|it| !is_explained(it));
             let rows_per_step = if has_context { STEP_ROWS } else { 1 };
             let versions = match trail {
                 Some(trail) => steps::versions(trail, limit),
@@ -327,6 +328,14 @@ impl Screen {
         }
         text
     }
+}
+
+/// The first fact, and as many of the next ones as fit in full.
+fn leading_facts(facts: &[String]) -> String {
+    let joined = (1..=facts.len()).map(|count| facts[..count].join(" "));
+    let fitting =
+        joined.take_while(|words| height(&text::escape_lines(words), "", "") <= CAUSE_ROWS);
+    fitting.last().or_else(|| facts.first().cloned()).unwrap_or_default()
 }
 
 fn height(words: &str, first: &str, next: &str) -> usize {
