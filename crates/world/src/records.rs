@@ -326,6 +326,9 @@ impl Trace for Records {
 
     fn delivered(&mut self, now: Time, message: &Message<'_>) {
         self.journal.append(now, WireEntry::Delivered { message: message.number });
+        if let Addressee::Host(dest) = message.dest {
+            self.traffic.count_delivered(message.src, dest, message.body);
+        }
         self.notify_watchers(MessageEnd::Delivered, now, message);
     }
 

@@ -10,7 +10,8 @@ pub use crate::program::StepOutcome as Rest;
 pub use crate::violation::{
     ProtocolViolation as Complaint, ProtocolViolations as Complaints, ViolationKind as Fault,
 };
-use crate::{DropReason, Latency, ProtocolViolation, World};
+use crate::world::stuck::kill_if_spinning_for;
+use crate::{DropReason, HostIndex, Latency, ProtocolViolation, World};
 
 impl World {
     /// The old name of [`append_user_record`](Self::append_user_record).
@@ -23,6 +24,12 @@ impl World {
     #[doc(hidden)]
     pub fn complaints(&self) -> &Complaints {
         self.protocol_violations()
+    }
+
+    /// Kills a program that has printed nothing since a thread began to spin, however recently.
+    #[doc(hidden)]
+    pub fn kill_if_spinning(&mut self, host: HostIndex) -> bool {
+        kill_if_spinning_for(self, host, Duration::ZERO)
     }
 }
 

@@ -19,9 +19,11 @@ mod request;
 mod seq_kv;
 
 use std::fmt;
+use std::rc::Rc;
 
 use glomers_node::{CoreOptions, NodeCore, NodeId};
 pub(crate) use request::Request;
+pub(crate) use seq_kv::StaleReads;
 
 use crate::{HostIndex, HostRole, World};
 
@@ -70,10 +72,13 @@ impl World {
     #[doc(hidden)]
     pub fn add_services_with(&mut self, has_stalest_reads: bool) -> Vec<HostIndex> {
         let add = |definition: &Definition| {
-            let is_replaced = has_stalest_reads && definition.name == seq_kv::STALEST.name;
-            let definition = if is_replaced { &seq_kv::STALEST } else { definition };
-            let random = self.random(&format!("service/{}", definition.name));
-            let core = definition.build(CoreOptions::new(random));
+            let options = CoreOptions::new(self.random(&format!("service/{}", definition.name)));
+            let core = if definition.name == seq_kv::DEFINITION.name {
+                let stale_reads = Rc::clone(&self.stale_reads);
+                seq_kv::build(options, definition.name.into(), has_stalest_reads, stale_reads)
+            } else {
+                definition.build(options)
+            };
             self.add_local(definition.name.into(), HostRole::Service, core)
         };
         ALL.iter().map(add).collect()

@@ -7,6 +7,11 @@
 //! - a fixed part, for heartbeats and periodic gossip, which grows with the number of links;
 //! - a part for each client request in that second, for operations that take many round trips;
 //! - a reserve that each request adds to and that doesn't expire, for the backlog after a fault.
+//!
+//! That is hundreds of thousands of messages in a large cluster. `copies` adds a much lower limit
+//! for repeated messages, which also applies in real time.
+
+mod copies;
 
 use std::fmt;
 use std::time::Duration;
@@ -15,6 +20,8 @@ use glomers_node::{NodeId, Time};
 use glomers_protocol::internal::message_type;
 use glomers_protocol::text::{excerpt, grouped, list};
 
+use self::copies::{CopyMeter, Excess};
+use crate::clock::ClockKind;
 use crate::ids::HostRole;
 use crate::network::{DropReason, Endpoint};
 
@@ -46,7 +53,7 @@ pub struct Traffic {
     pub to_services: u64,
 }
 
-/// Under virtual time, the nodes exceeded the limit on messages per second.
+/// The nodes exceeded the limit on the messages per second, or on repeated messages.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct MessageStorm {
@@ -56,6 +63,8 @@ pub struct MessageStorm {
     pub limit: u64,
     /// The types and senders of those messages.
     pub traffic: Traffic,
+    /// The copies on one link, if `limit` refers to those.
+    copies: Option<u64>,
 }
 
 impl MessageStorm {
@@ -72,13 +81,19 @@ impl fmt::Display for MessageStorm {
         let types = types.iter().map(|(name, count)| format!("{} `{name}`", grouped(*count)));
         write!(
             formatter,
-            "A message storm stopped the run: {} sent {} messages within one virtual second ({}); \
-             the limit was {}.",
+            "A message storm stopped the run: {} sent {} messages within one second ({})",
             list(senders.iter().map(|(node, _)| node), 5),
             grouped(self.message_count),
             list(types, 3),
-            grouped(self.limit),
-        )
+        )?;
+        let limit = grouped(self.limit);
+        match self.copies.map(grouped) {
+            Some(copies) => write!(
+                formatter,
+                ". One link carried at least {copies} repeated messages; the limit was {limit}."
+            ),
+            None => write!(formatter, "; the limit was {limit}."),
+        }
     }
 }
 
@@ -95,6 +110,8 @@ pub(crate) struct TrafficMeter {
     to_services: Count,
     second: Second,
     reserve: u64,
+    /// `None` unless copies are limited.
+    copies: Option<CopyMeter>,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -117,6 +134,10 @@ impl TrafficMeter {
         Self { messages_per_s, ..Self::default() }
     }
 
+    pub(crate) fn limit_copies(&mut self) {
+        self.copies.get_or_insert_default();
+    }
+
     pub(crate) fn add_host(&mut self, host: &Endpoint) {
         if host.role == HostRole::Node && host.first == host.host {
             self.node_of_host.resize(host.host.slot() + 1, self.nodes.len());
@@ -131,15 +152,38 @@ impl TrafficMeter {
         if src.role == HostRole::Client {
             self.second.requests += 1;
             self.reserve += RESERVE_PER_REQUEST_AND_LINK * self.link_count();
-        } else if dest.role != HostRole::Client {
-            self.second.sent += 1;
-            self.count_of_type(message_type(body).as_deref().unwrap_or(NO_TYPE)).increment();
-            if dest.role == HostRole::Service {
-                self.to_services.increment();
-            }
-            if src.role == HostRole::Node {
-                self.nodes[self.node_of_host[src.first.slot()]].1.increment();
-            }
+            self.copies.iter_mut().for_each(CopyMeter::count_request);
+            return;
+        }
+        if dest.role == HostRole::Client {
+            return;
+        }
+
+        let name = message_type(body).unwrap_or(NO_TYPE.into());
+        let type_index = self.index_of_type(&name);
+        self.second.sent += 1;
+        self.types[type_index].1.increment();
+        if dest.role == HostRole::Service {
+            self.to_services.increment();
+        }
+        let Some(src) = self.node_index(src) else { return };
+        self.nodes[src].1.increment();
+
+        let (Some(dest), Some(copies)) = (self.node_index(dest), &mut self.copies) else { return };
+        let is_reply = name.ends_with("_ok") || name == "error";
+        if is_reply {
+            copies.count_reply((src, dest));
+        } else {
+            copies.count_sent(now, (src, dest), type_index, body);
+        }
+    }
+
+    pub(crate) fn count_delivered(&mut self, src: &Endpoint, dest: &Endpoint, body: &str) {
+        if src.role == HostRole::Node
+            && let Some(dest) = self.node_index(dest)
+            && let Some(copies) = &mut self.copies
+        {
+            copies.count_delivered(dest, body);
         }
     }
 
@@ -154,13 +198,18 @@ impl TrafficMeter {
     }
 
     /// Returns the storm if the current second has exceeded its limit, and starts a new second.
-    pub(crate) fn take_storm(&mut self, now: Time) -> Option<MessageStorm> {
-        let limit = self.allowance().saturating_add(self.reserve);
-        if self.usage() <= limit {
-            return None;
-        }
+    pub(crate) fn take_storm(&mut self, now: Time, clock: ClockKind) -> Option<MessageStorm> {
+        let total_limit = self.allowance().saturating_add(self.reserve);
+        let (limit, copies) = match self.copies.as_mut().and_then(CopyMeter::take_excess) {
+            Some(Excess { copies, limit }) => (limit, Some(copies)),
+            None if clock == ClockKind::Virtual && self.usage() > total_limit => {
+                (total_limit, None)
+            }
+            None => return None,
+        };
+
         let traffic = self.traffic(|count| count.in_second);
-        let storm = MessageStorm { message_count: self.second.sent, limit, traffic };
+        let storm = MessageStorm { message_count: self.second.sent, limit, traffic, copies };
         self.start_second(now);
         Some(storm)
     }
@@ -189,10 +238,15 @@ impl TrafficMeter {
         self.nodes.iter_mut().for_each(|(_, count)| count.in_second = 0);
         self.types.iter_mut().for_each(|(_, count)| count.in_second = 0);
         self.to_services.in_second = 0;
+        self.copies.iter_mut().for_each(CopyMeter::start_second);
     }
 
-    fn count_of_type(&mut self, name: &str) -> &mut Count {
-        let index = match self.types.iter().position(|(known, _)| known == name) {
+    fn node_index(&self, host: &Endpoint) -> Option<usize> {
+        (host.role == HostRole::Node).then(|| self.node_of_host[host.first.slot()])
+    }
+
+    fn index_of_type(&mut self, name: &str) -> usize {
+        match self.types.iter().position(|(known, _)| known == name) {
             Some(index) => index,
             None if self.types.len() > MAX_TYPES => MAX_TYPES,
             None => {
@@ -200,8 +254,7 @@ impl TrafficMeter {
                 self.types.push((name.to_owned(), Count::default()));
                 self.types.len() - 1
             }
-        };
-        &mut self.types[index].1
+        }
     }
 
     fn traffic(&self, select: fn(Count) -> u64) -> Traffic {
@@ -239,7 +292,8 @@ mod tests {
     fn the_number_of_types_is_bounded_and_their_names_are_escaped() {
         let mut meter = TrafficMeter::default();
         for number in 0..1000 {
-            meter.count_of_type(&format!("\u{1b}{number}")).increment();
+            let index = meter.index_of_type(&format!("\u{1b}{number}"));
+            meter.types[index].1.increment();
         }
         let types = meter.total().types;
         assert_eq!(types.len(), MAX_TYPES + 1);

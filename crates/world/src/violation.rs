@@ -104,17 +104,16 @@ pub enum ViolationKind {
     },
     /// Under virtual time, the node was in a loop that is proven never to end, and was killed.
     EndlessLoop,
-    /// Under virtual time, a thread of the node spun while the node printed nothing and a request
-    /// timed out. The node was killed.
+    /// Under virtual time, a thread of the node spun for the whole wait of a request that timed
+    /// out, and the node printed nothing. The node was killed.
     #[non_exhaustive]
     Spinning {
         /// For how much virtual time it had spun.
         duration: Duration,
     },
-    /// Under virtual time, the node was the busiest sender in a
-    /// [`MessageStorm`](crate::MessageStorm).
+    /// The node was the busiest sender in a [`MessageStorm`](crate::MessageStorm).
     EndlessExchange {
-        /// How many messages they had sent in the current second of virtual time.
+        /// How many messages they had sent in the current second.
         message_count: u64,
     },
     /// No longer reported.

@@ -10,11 +10,12 @@ mod real_time;
 mod reports;
 pub(crate) mod stalls;
 mod storm;
-mod stuck;
+pub(crate) mod stuck;
 mod turn;
 pub(crate) mod work;
 
 use std::fmt;
+use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_lockstep::Process;
@@ -43,6 +44,7 @@ use crate::program::{ExitReport, LoggedError};
 use crate::properties::Properties;
 use crate::records::Records;
 use crate::schedule::{PlanningOrder, Schedule};
+use crate::services::StaleReads;
 use crate::traffic::MessageStorm;
 use crate::transport::Transport;
 use crate::violation::{EXCERPT_CHARS, ProtocolViolations};
@@ -72,6 +74,8 @@ pub struct World {
     pub(crate) programs: Programs,
     pub(crate) real_time: RealTime,
     pub(crate) records: Records,
+    /// Shared with `seq-kv`.
+    pub(crate) stale_reads: Rc<StaleReads>,
     /// The latest message storm.
     storm: Option<MessageStorm>,
     /// Whether the nodes of that storm are still running.
@@ -129,6 +133,7 @@ impl World {
             programs: Programs::default(),
             real_time: RealTime::default(),
             records: Records::new(journal, options.limits),
+            stale_reads: Rc::default(),
             storm: None,
             is_storm_active: false,
             outputs: if options.passes_payloads || options.clock == ClockKind::Virtual {

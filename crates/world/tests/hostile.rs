@@ -423,6 +423,28 @@ fn a_message_storm_is_reported_and_ended_under_virtual_time() {
 }
 
 #[test]
+fn unexplained_copies_of_a_message_are_a_storm_in_real_time_too() {
+    let mut cluster = Cluster::without_nodes(real(), Journal::hash_only());
+    glomers_world::internal::limit_copies(&mut cluster.world);
+    let ids = ["n0", "n1"].map(NodeId::from);
+    let [sender, _] = ids.clone().map(|id| {
+        let options = CoreOptions::new(cluster.world.random(id.as_str()));
+        let core = NodeCore::started(options, id.clone(), ids.to_vec(), |_| {
+            Router::new(()).on_notice(async |(): &(), _: NodeId, _: Word| {})
+        });
+        cluster.world.add_local(id, HostRole::Node, core)
+    });
+
+    let node = cluster.world.node(sender).expect("it lives").clone();
+    cluster.world.spawn(sender, async move {
+        (0..3_000).for_each(|_| node.send("n1", &Word { word: 1 }));
+    });
+    cluster.world.turn(cluster.world.now()).expect("the journal works");
+    let storm = cluster.world.message_storm().expect("nothing explains the copies");
+    assert!(storm.to_string().contains("repeated messages"), "{storm}");
+}
+
+#[test]
 fn a_program_that_exceeds_its_cpu_limit_is_killed() {
     in_lockstep(|| {
         let limit = Duration::from_millis(200);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use crate::Program;
 use crate::net::{ConnectionId, Network};
@@ -57,6 +58,9 @@ pub trait Hosting {
     /// Records that it has printed a reply to a client. That renews its [budget](Program::budget),
     /// unless one of its threads is spinning.
     fn record_reply(&mut self);
+
+    /// For how much virtual time it has always had a spinning thread, as of its last step.
+    fn spin_duration(&self) -> Duration;
 
     /// The [exposed](Features::exposes_loopback) connections that the machine has made to itself
     /// since the last call: the accepting end of each initiating end.

@@ -1,6 +1,7 @@
 //! A program as a host of a run. Without a supervisor it has no volumes, budget or sockets.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use super::Process;
 use crate::internal::host::{Hosting, Miss};
@@ -17,6 +18,13 @@ impl Hosting for Process {
     fn record_reply(&mut self) {
         #[cfg(supervisor)]
         self.tree.record_reply();
+    }
+
+    fn spin_duration(&self) -> Duration {
+        #[cfg(supervisor)]
+        return self.tree.spin_duration();
+        #[cfg(not(supervisor))]
+        Duration::ZERO
     }
 
     fn take_loopback_pairs(&mut self) -> BTreeMap<ConnectionId, ConnectionId> {

@@ -4,10 +4,12 @@
 //! past state of the whole store. Only an operation that would change the observed state must act
 //! on the newest one. So even a write may act in the past, if it writes the value that was there.
 
+use std::cell::Cell;
 use std::collections::{BTreeMap, VecDeque};
 use std::hash::BuildHasher;
+use std::rc::Rc;
 
-use glomers_node::{Json, NodeId, Random, RpcError};
+use glomers_node::{CoreOptions, Json, NodeCore, NodeId, Random, RpcError};
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use super::Definition;
@@ -16,15 +18,7 @@ use super::key_value::{self, Key, LIMIT_BYTES, Operation, Store, Values, Weigh};
 pub(crate) const DEFINITION: Definition = Definition {
     name: "seq-kv",
     doc: "a sequentially consistent key-value store: reads may be stale, but never go back in time",
-    build: |options, id| key_value::serve(options, id, SeqKv::default()),
-};
-
-/// The same store, which always chooses the oldest state that it may.
-pub(super) const STALEST: Definition = Definition {
-    build: |options, id| {
-        key_value::serve(options, id, SeqKv { repeats: Some(BTreeMap::new()), ..SeqKv::default() })
-    },
-    ..DEFINITION
+    build: |options, id| build(options, id, false, Rc::default()),
 };
 
 /// The stalest store answers this many of a client's requests for a key from the past, unless
@@ -39,6 +33,26 @@ const PAST_LIMIT_BYTES: usize = LIMIT_BYTES / 4;
 /// The maximum number of tracked clients. If more appear while nothing changes, all clients see the
 /// newest state from then on.
 const CLIENT_LIMIT: usize = 1 << 14;
+
+/// What a store shares with its world.
+#[derive(Debug, Default)]
+pub(crate) struct StaleReads {
+    /// Whether a request has acted on a value that had been replaced.
+    pub(crate) have_occurred: Cell<bool>,
+    /// Once this is set, every request acts on the newest state.
+    pub(crate) have_ended: Cell<bool>,
+}
+
+/// The stalest store always chooses the oldest state that it may.
+pub(super) fn build(
+    options: CoreOptions,
+    id: NodeId,
+    is_stalest: bool,
+    stale_reads: Rc<StaleReads>,
+) -> NodeCore {
+    let repeats = is_stalest.then(BTreeMap::new);
+    key_value::serve(options, id, SeqKv { repeats, stale_reads, ..SeqKv::default() })
+}
 
 /// The newest state, and an undo log that leads to earlier ones. The past costs one entry per
 /// state, however many keys there are.
@@ -58,6 +72,7 @@ struct SeqKv {
     /// In the stalest store, the number of requests since the last change, by the hash of their
     /// client and key.
     repeats: Option<BTreeMap<u64, u32>>,
+    stale_reads: Rc<StaleReads>,
 }
 
 /// The step from one state to the next.
@@ -82,6 +97,9 @@ impl SeqKv {
     }
 
     fn choose_state(&mut self, client: &NodeId, key: &Key, random: &mut Random) -> u64 {
+        if self.stale_reads.have_ended.get() {
+            return self.newest;
+        }
         let earliest = self.shown.get(client).copied().unwrap_or_default().max(self.oldest());
         let Some(repeats) = self.repeats.as_mut().filter(|repeats| repeats.len() < CLIENT_LIMIT)
         else {
@@ -150,6 +168,9 @@ impl Store for SeqKv {
             Err(_) => true,
         };
         if changes_nothing {
+            if state < self.newest && before != self.values.get(&operation.key) {
+                self.stale_reads.have_occurred.set(true);
+            }
             self.show(client, state);
             return result;
         }

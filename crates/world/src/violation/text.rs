@@ -21,8 +21,7 @@ impl ProtocolViolation {
             ViolationKind::UnknownDestination { dest }
                 if dest.starts_with('n') && is_like_host(dest) =>
             {
-                "take node names from `node_ids` in the init message. If the node needs a cluster \
-                 of a certain size, set --node-count."
+                "take node names from `node_ids` in the init message."
             }
             ViolationKind::MissingNewline => {
                 "end every message with `\\n`, then flush stdout. `print!`, `fmt.Print` and \
@@ -129,7 +128,7 @@ impl ProtocolViolation {
             ),
             ViolationKind::EndlessExchange { message_count } => format!(
                 "was the busiest sender in a message storm: the nodes sent {} messages within one \
-                 virtual second",
+                 second",
                 grouped(*message_count)
             ),
             ViolationKind::GuardKilled | ViolationKind::GuardStopped => {

@@ -1,4 +1,4 @@
-//! Ends a message storm under virtual time.
+//! Ends a message storm.
 
 use crate::ids::{HostIndex, HostRole};
 use crate::traffic::{MessageStorm, Traffic};
@@ -11,7 +11,7 @@ impl World {
         self.records.traffic.total()
     }
 
-    /// The latest message storm, if the nodes have exceeded
+    /// The latest message storm, if the nodes have exceeded a limit such as
     /// [`Limits::messages_per_s`](crate::Limits::messages_per_s). The turn after the one that
     /// detects a storm kills all nodes.
     pub fn message_storm(&self) -> Option<&MessageStorm> {
@@ -19,7 +19,8 @@ impl World {
     }
 
     pub(crate) fn detect_storm(&mut self) {
-        let Some(storm) = self.records.traffic.take_storm(self.clock.now()) else { return };
+        let storm = self.records.traffic.take_storm(self.clock.now(), self.clock.kind());
+        let Some(storm) = storm else { return };
         if let Some(host) = storm.traffic.senders.first().and_then(|(node, _)| self.find(node)) {
             let message_count = storm.message_count;
             self.violation(host, ViolationKind::EndlessExchange { message_count });

@@ -1,5 +1,8 @@
 //! Finds the threads of programs under virtual time that spin or are blocked.
 
+use std::time::Duration;
+
+use glomers_lockstep::internal::host::Hosting;
 use glomers_lockstep::{Activity, Process};
 
 use crate::host::Engine;
@@ -9,6 +12,26 @@ use crate::stuck_thread::StuckThread;
 use crate::violation::ViolationKind;
 use crate::world::World;
 
+/// Kills a program that has spun for at least `min_duration`, and has printed nothing since it
+/// began. Reports a [violation](ViolationKind::Spinning), and returns whether it did.
+pub fn kill_if_spinning_for(world: &mut World, host: HostIndex, min_duration: Duration) -> bool {
+    let engine = world.hosts[host.slot()].program().map(|program| &program.engine);
+    let Some(Engine::Stepped(stepped)) = engine else { return false };
+    let Some((thread, duration)) = stepped.silent_spin(world.now()) else { return false };
+    if duration < min_duration {
+        return false;
+    }
+
+    world.report_loop(host, ViolationKind::Spinning { duration }, Some(thread));
+    world.kill(host);
+    true
+}
+
+/// For how long a program has had a [spinning thread](World::spinning_thread), as of its last step.
+pub fn spin_duration(world: &World, host: HostIndex) -> Duration {
+    world.hosts[host.slot()].lockstep().map_or(Duration::ZERO, Process::spin_duration)
+}
+
 impl World {
     /// A thread of a program that runs in a loop without ever waiting. That alone is no fault: a
     /// correct program may poll. If there is one, this may take tens of milliseconds.
@@ -16,18 +39,6 @@ impl World {
         let threads = self.hosts[host.slot()].lockstep()?.stuck_threads();
         let mut threads = threads.iter();
         threads.find(|it| matches!(it.activity, Activity::Spinning { .. })).map(StuckThread::of)
-    }
-
-    /// Kills a program that has printed nothing since a thread began to spin, and reports a
-    /// [violation](ViolationKind::Spinning). Call it when a request to the program has timed out
-    /// although no fault was active. Returns whether the program was killed.
-    pub fn kill_if_spinning(&mut self, host: HostIndex) -> bool {
-        let engine = self.hosts[host.slot()].program().map(|program| &program.engine);
-        let Some(Engine::Stepped(stepped)) = engine else { return false };
-        let Some((thread, duration)) = stepped.silent_spin(self.now()) else { return false };
-        self.report_loop(host, ViolationKind::Spinning { duration }, Some(thread));
-        self.kill(host);
-        true
     }
 
     /// Records a [limit](Deviation::BlockedThread) for each program with a thread that is blocked

@@ -58,16 +58,17 @@ impl World {
     /// When the journal can no longer be written. The error is returned once; the world continues
     /// without a journal.
     pub fn turn(&mut self, until: Time) -> Result<Turn, JournalError> {
+        self.end_storm();
         let outcome = match self.clock.kind() {
             ClockKind::Virtual => self.turn_virtual(until),
             ClockKind::Real => self.turn_real(until),
         };
+        self.detect_storm();
         self.records.journal.check()?;
         Ok(Turn { outcome, exits: std::mem::take(&mut self.programs.exits) })
     }
 
     fn turn_virtual(&mut self, until: Time) -> TurnOutcome {
-        self.end_storm();
         // Programs are stepped after all messages of an instant have arrived, so that they get
         // these in one step.
         let now = self.clock.now();
@@ -76,7 +77,6 @@ impl World {
             self.handle_next(until)
         };
         if has_acted {
-            self.detect_storm();
             return TurnOutcome::Handled;
         }
         self.clock.advance(until);

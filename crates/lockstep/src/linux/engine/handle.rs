@@ -234,6 +234,11 @@ impl Tree {
         self.budget.has_answered |= self.spinning.since_ns.is_none();
     }
 
+    pub(crate) fn spin_duration(&self) -> Duration {
+        let since_ns = self.spinning.since_ns.unwrap_or(self.clock.now_ns);
+        Duration::from_nanos(self.clock.now_ns - since_ns)
+    }
+
     pub(crate) fn uncontrolled_call(&self) -> Option<String> {
         self.tasks.threads.values().find_map(|thread| match thread.state {
             State::InKernel { call_number } => Some(call_name(call_number)),
