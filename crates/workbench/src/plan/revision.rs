@@ -122,6 +122,15 @@ impl Behavior {
     pub(crate) const RULINGS_AS_FACTS: Self = Self::since(8);
     /// A test that fails without faults has the obstacles of all hosts in the history.
     pub(crate) const OBSTACLES: Self = Self::since(8);
+    /// A node is killed for a spin only if the spin has lasted for a request's whole wait.
+    pub(crate) const WHOLE_WAIT_SPINS: Self = Self::since(8);
+    /// The default message limit also ends a run in which messages multiply.
+    pub(crate) const LIMITED_COPIES: Self = Self::since(8);
+    /// In challenge 5, `seq-kv` is current once the load has ended, and the history has the offsets
+    /// that nodes listed before.
+    pub(crate) const STALE_COMMITS: Self = Self::since(8);
+    /// If the client of a cluster file gives up on a request, its error is no reply of the server.
+    pub(crate) const CLIENT_TIMEOUTS: Self = Self::since(8);
 
     const fn since(revision: u32) -> Self {
         assert!(revision <= LATEST, "new plans must have every behavior");

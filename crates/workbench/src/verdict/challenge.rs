@@ -32,6 +32,9 @@ trait Requirement {
     /// Processes the operations in the order in which they complete.
     fn observe(&mut self, call: &Call<'_>);
 
+    /// Records that `seq-kv` has returned a stale value.
+    fn observe_stale_reads(&mut self) {}
+
     fn judge(&self, problems: &mut Problems);
 }
 
@@ -42,9 +45,13 @@ struct Call<'a> {
     completion: &'a Operation,
 }
 
-/// The first finding of each kind, and the keys that have such a finding.
 #[derive(Default)]
-struct Problems(Vec<(FindingKind, Finding, Vec<Value>)>);
+struct Problems {
+    /// The first finding of each kind, and the keys that have such a finding.
+    found: Vec<(FindingKind, Finding, Vec<Value>)>,
+    /// Reported only if nothing was found.
+    warnings: Vec<Finding>,
+}
 
 impl ChallengeChecks {
     /// `None` unless the plan asks for these checks.
@@ -68,6 +75,10 @@ impl ChallengeChecks {
         }
     }
 
+    pub(super) fn observe_stale_reads(&mut self) {
+        self.requirements.iter_mut().for_each(|requirement| requirement.observe_stale_reads());
+    }
+
     /// The requirements assume what the workload's checker verifies.
     pub(super) fn finish(&self) -> Verdict {
         let mut problems = Problems::default();
@@ -85,14 +96,14 @@ impl Call<'_> {
 impl Problems {
     /// Records a problem with a key. The problems of one kind must be added key by key.
     fn add(&mut self, kind: FindingKind, key: &Value, finding: impl FnOnce() -> Finding) {
-        match self.0.iter_mut().find(|(other, ..)| *other == kind) {
+        match self.found.iter_mut().find(|(other, ..)| *other == kind) {
             Some((.., keys)) if keys.last() == Some(key) => {}
             Some((.., keys)) => keys.push(key.clone()),
             None => {
                 let mut finding = Finding { kind: Some(kind.into()), ..finding() };
                 finding.operations.sort_unstable();
                 finding.operations.dedup();
-                self.0.push((kind, finding, vec![key.clone()]));
+                self.found.push((kind, finding, vec![key.clone()]));
             }
         }
     }
@@ -113,18 +124,20 @@ impl Problems {
             FindingKind::NoFinalRead => Validity::Unknown,
             _ => Validity::Invalid,
         };
-        let validity = Validity::merge(self.0.iter().map(|(kind, ..)| validity_of(kind)));
-        let counts = self.0.iter().map(|(kind, _, keys)| (kind.name(), keys.len() as u64));
+        let validity = Validity::merge(self.found.iter().map(|(kind, ..)| validity_of(kind)));
+        let counts = self.found.iter().map(|(kind, _, keys)| (kind.name(), keys.len() as u64));
         let mut verdict = Verdict::new(validity, [("key-counts", Value::record(counts))]);
-        self.0.retain(|(kind, ..)| validity_of(kind) == validity);
+        self.found.retain(|(kind, ..)| validity_of(kind) == validity);
         // One mistake often causes several kinds. Report the most widespread one.
-        let widest = self.0.into_iter().rev().max_by_key(|(.., keys)| keys.len());
+        let widest = self.found.into_iter().rev().max_by_key(|(.., keys)| keys.len());
         if let Some((_, finding, keys)) = widest {
             verdict.findings.push(finding);
             if keys.len() > 1 {
                 let more = format!("This affects {}.", count(keys.len() as u64 - 1, "more key"));
                 verdict.findings.push(Finding::new(more, []).containing(RemarkKind::More));
             }
+        } else {
+            verdict.findings = self.warnings;
         }
         verdict
     }

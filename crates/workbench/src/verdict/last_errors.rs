@@ -2,9 +2,11 @@
 //! dies and the process lives on, or a thread that spins.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use glomers_check::{Finding, RemarkKind, Validity};
 use glomers_protocol::NodeId;
+use glomers_world::internal::spin_duration;
 use glomers_world::{
     LoggedError, ProtocolViolations, StuckThread, ViolationKind, World, client_name,
 };
@@ -12,6 +14,9 @@ use glomers_world::{
 use super::warnings::{self, Warning, WarningKind};
 use crate::text::listed;
 use crate::workloads::clients::ReplyLog;
+
+/// A shorter spin at the end of a run may be ordinary work.
+const MIN_REPORTED_SPIN: Duration = Duration::from_secs(1);
 
 /// The last error in the log of a node that still runs.
 #[derive(Debug)]
@@ -54,7 +59,14 @@ pub(crate) fn find_spinning(
 ) -> Vec<SpinningNode> {
     let nodes = unresponsive(world, replies, not_ready).into_iter();
     let hosts = nodes.flat_map(|node| [node.clone(), client_name(node)]);
-    hosts.filter_map(|id| world.spinning_thread(world.find(&id)?).map(|it| (id, it))).collect()
+    let spinning = |id: NodeId| {
+        let host = world.find(&id)?;
+        if spin_duration(world, host) < MIN_REPORTED_SPIN {
+            return None;
+        }
+        Some((id, world.spinning_thread(host)?))
+    };
+    hosts.filter_map(spinning).collect()
 }
 
 /// The nodes that left requests unanswered, did not get ready, or closed a stream.

@@ -10,6 +10,7 @@ use std::time::Duration;
 use glomers_node::Time;
 
 use super::prelude::*;
+use crate::plan::Behavior;
 
 pub(super) const CHECKS: Setting = Setting {
     name: "checks",
@@ -21,6 +22,8 @@ pub(super) const CHECKS: Setting = Setting {
 
 /// Kafka's operation that reads committed offsets. It turns a list of keys into a map.
 pub(crate) const LIST_COMMITS: &str = "list_committed_offsets";
+/// The field of a completed `assign` that has the committed offsets that its node listed.
+pub(crate) const LISTED_COMMITS: &str = "committed";
 
 /// No more than a transaction has by default.
 const KEYS_PER_READ: usize = 4;
@@ -33,6 +36,14 @@ const MAX_FAILURES: usize = 2;
 /// Whether a plan has `--checks challenge`.
 pub(crate) fn is_checked(plan: &Plan) -> bool {
     plan.settings.text(&CHECKS) == "challenge"
+}
+
+/// Whether the plan is of challenge 5, whose nodes may keep their committed offsets in `seq-kv`.
+///
+/// A stale offset and a lost commit look the same to a client. So `seq-kv` stops returning stale
+/// values when the load ends, and only what is still wrong in the final reads is a violation.
+pub(crate) fn allows_stale_commits(plan: &Plan) -> bool {
+    plan.workload == "kafka" && is_checked(plan) && plan.has(Behavior::STALE_COMMITS)
 }
 
 /// The function and the argument of an operation that reads these keys.

@@ -8,6 +8,7 @@
 //   spin      waits for another thread without a system call, at its first add
 //   loop      loops forever at its first add
 //   ticking   does the same, while another thread keeps waking up
+//   working   ignores every add, and has a thread that is busy in slices of 300 ms
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -44,12 +45,26 @@ static void *tick(void *unused) {
   for (;;) usleep(100000);
 }
 
+static long now_ms(void) {
+  struct timespec now;
+  clock_gettime(CLOCK_MONOTONIC, &now);
+  return now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+static void *work(void *unused) {
+  for (;;) {
+    for (long end = now_ms() + 300; now_ms() < end;) {}
+    usleep(1000);
+  }
+}
+
 static void loop_forever(void) {
   for (;;) {}
 }
 
 static void add(int file, const char *bug) {
   pthread_t thread;
+  if (!strcmp(bug, "working")) return;
   if (!strcmp(bug, "fifo")) block(NULL);
   if (!strcmp(bug, "ticking")) pthread_create(&thread, NULL, tick, NULL);
   if (!strcmp(bug, "loop") || !strcmp(bug, "ticking")) loop_forever();
@@ -68,6 +83,7 @@ int main(int count, char **arguments) {
   pthread_t thread;
   if (!strcmp(arguments[1], "idle") || !strcmp(arguments[1], "lossy"))
     pthread_create(&thread, NULL, block, NULL);
+  if (!strcmp(arguments[1], "working")) pthread_create(&thread, NULL, work, NULL);
   while (fgets(line, sizeof line, stdin)) {
     if (strstr(line, "\"init\"")) {
       reply("init_ok", "");

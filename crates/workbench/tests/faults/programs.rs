@@ -175,9 +175,20 @@ fn a_thread_may_spin_until_another_one_has_run() {
 }
 
 #[test]
+fn short_work_during_a_timeout_is_not_called_a_loop() {
+    let run = run("working", plan("g-set", ""));
+    assert_eq!(run.conclusion.ending, Ending::Complete, "{}", run.conclusion.sentence);
+    let findings = run.conclusion.all_findings().map(|finding| finding.sentence.as_str());
+    let report = findings.collect::<String>() + &warnings(&run);
+    assert!(report.contains("timed out") && !report.contains("loop"), "{report}");
+}
+
+#[test]
 fn an_endless_loop_ends_the_run_and_is_located() {
     for bug in ["loop", "ticking"] {
-        let Conclusion { ending, sentence, failure, .. } = run(bug, plan("g-set", "")).conclusion;
+        let Conclusion { ending, sentence, failure, counts, .. } =
+            run(bug, plan("g-set", "")).conclusion;
+        assert!(counts.timed_out <= 1, "the first timeout shows the loop");
         assert_eq!(ending, Ending::EndlessLoop { node: "n0".into() }, "{sentence}");
         assert_eq!(failure.expect("it is invalid").signs(), ["endless-loop"]);
         assert!(sentence.contains("`loop_forever`"), "{sentence}");

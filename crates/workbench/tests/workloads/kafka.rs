@@ -1,5 +1,7 @@
 //! kafka.
 
+mod commits;
+
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::future::pending;

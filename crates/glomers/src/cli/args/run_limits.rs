@@ -10,7 +10,8 @@ use super::values;
 #[derive(Debug, Clone, Copy, Args)]
 pub(crate) struct RunLimitArguments {
     /// Maximum messages between nodes per virtual second. A run that exceeds it is invalid. Each
-    /// client request allows 1,000 more. The default is 5,000 plus 400 per link.
+    /// client request allows 1,000 more. The default is 5,000 plus 400 per link, and also
+    /// limits repeated messages, even in real time.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) message_limit: Option<u64>,
 

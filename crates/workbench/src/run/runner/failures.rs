@@ -1,23 +1,33 @@
 //! Notices the failures of nodes during a run, and reports them to the observer.
 
 use std::mem;
+use std::time::Duration;
 
 use glomers_protocol::NodeId;
+use glomers_world::internal::kill_if_spinning_for;
 use glomers_world::{Deviation, ViolationKind};
 
 use super::Runner;
-use crate::plan::Kind;
+use crate::plan::{Behavior, Kind};
 use crate::run::preparation::why_not_ready;
 use crate::run::{Ending, Event};
+use crate::workloads::clients::ReplyLog;
+
+/// A workload's own timeout may be as short as ordinary work.
+const MIN_WAIT: Duration = Duration::from_secs(1);
 
 impl Runner<'_> {
-    /// Kills a node that has left a request unanswered, if it has only spun since it last printed.
+    /// Kills a node that has left a request unanswered, if it has only spun during the whole wait.
     /// That ends the run. Real servers are exempt, because their clients print the replies.
     pub(super) fn kill_if_spinning(&mut self, node: &NodeId) {
-        if self.cluster.kind_of(node) == Some(Kind::Node)
-            && let Some(host) = self.world.find(node)
-            && self.world.kill_if_spinning(host)
-        {
+        let is_node = self.cluster.kind_of(node) == Some(Kind::Node);
+        let Some(host) = self.world.find(node).filter(|_| is_node) else { return };
+        let min_duration = match self.plan.has(Behavior::WHOLE_WAIT_SPINS) {
+            true => min_blocking_spin(&self.cluster.replies().borrow()),
+            false => Duration::ZERO,
+        };
+
+        if kill_if_spinning_for(&mut self.world, host, min_duration) {
             self.report_violations();
         }
     }
@@ -70,4 +80,12 @@ impl Runner<'_> {
         }
         self.reported_assertions = violations.len();
     }
+}
+
+/// For how long a node must spin before the spin counts as the cause of a timeout: the longest wait
+/// of a request that has timed out. A shorter spin may be work that ends.
+fn min_blocking_spin(replies: &ReplyLog) -> Duration {
+    let wait = replies.requests().iter().map(|it| it.timeout).fold(MIN_WAIT, Duration::max);
+    // A loop that the request itself starts is shorter than the wait, by the time of its delivery.
+    wait.mul_f64(0.99)
 }

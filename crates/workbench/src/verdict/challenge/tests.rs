@@ -6,12 +6,17 @@ use crate::run::registry::find_setting;
 
 /// The kind of the finding on a history of two nodes, or `valid`. Each line is an operation: its
 /// node, outcome, function and value. `final` is the outcome of a successful final read.
+/// The line `stale` stands for a stale read of `seq-kv`.
 fn check(workload: &str, lines: &[&str]) -> String {
     let mut plan = Plan { nodes: numbered_nodes(2), concurrency: 2, ..Plan::new(workload, 1) };
     let setting = find_setting("checks", &plan).expect("the workload has it");
     plan.settings.set(setting, "challenge").expect("a valid value");
     let mut checks = ChallengeChecks::new(&plan, Mode::Strict).expect("they are on");
     for (index, line) in (0..).step_by(2).zip(lines) {
+        if *line == "stale" {
+            checks.observe_stale_reads();
+            continue;
+        }
         let [node, outcome, f, value] = line.splitn(4, ' ').collect::<Vec<_>>()[..] else {
             panic!("{line}")
         };
@@ -90,4 +95,16 @@ fn a_node_may_list_the_highest_commit_or_the_latest() {
     let verdicts = [1, 3, 4, 5].map(|it| judge(r#"n1 ok poll [[:poll {"k" [[3 0]]}]]"#, it));
     assert_eq!(verdicts, ["wrong-commit", "valid", "wrong-commit", "valid"]);
     assert_eq!(judge("n1 info poll [[:poll]]", 4), "valid", "that poll may have committed 4");
+}
+
+#[test]
+fn seq_kv_may_apply_a_repeated_commit_in_the_past() {
+    let judge = |offsets: [u64; 3], more: &[&str]| {
+        let [a, b, c] = offsets.map(|it| format!(r#"n0 ok poll [[:poll {{"k" [[{it} 0]]}}]]"#));
+        let lines = [&a, &b, &c, r#"n1 final list_committed_offsets {"k" 3}"#];
+        check("kafka", &[&lines, more].concat())
+    };
+    assert_eq!(judge([5, 3, 5], &["stale"]), "valid");
+    assert_eq!(judge([5, 3, 4], &["stale"]), "wrong-commit");
+    assert_eq!(judge([5, 3, 5], &[]), "wrong-commit");
 }

@@ -38,8 +38,11 @@ pub(in crate::course::challenges) const LOG: Advice = Advice {
 No two messages of a key may have the same offset, and no acknowledged message may be lost. The nodes can send requests to
 each other, or to `lin-kv`, a linearizable key-value store: see `glomers explain lin-kv`.
 
+Committed offsets may also be kept in `seq-kv`, whose reads can be stale. A stale offset only makes a client process messages
+twice, so it gets a warning. A lost commit fails the challenge.
+
 The test sends 1,000 requests per second for 20 seconds. At the end, each node must return every acknowledged message
-and the committed offsets.",
+and the committed offsets. By then, `seq-kv` no longer returns stale values.",
     messages: MESSAGES,
     first: "If both nodes assign offsets for the same key independently, two messages get the same \
         offset. How could the nodes agree on the next offset?",
@@ -50,6 +53,8 @@ and the committed offsets.",
          and use it as an index into the list of node IDs.",
         "If the other node owns a key, forward the request to it and return its reply. A `poll` \
          may contain keys of both nodes: split it by owner, and merge the replies.",
+        "If you keep committed offsets in `lin-kv` or `seq-kv`, store each under its own key. In \
+         a shared record, one node's write can undo the other node's commit of another key.",
     ],
     further: "Note the number of messages per operation, and reduce it in 5c.",
 };

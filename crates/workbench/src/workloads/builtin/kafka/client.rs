@@ -11,14 +11,16 @@ use serde::Serialize;
 
 use super::reached::{Offsets, highest};
 use super::{ASSIGN, COMMIT_OFFSETS, LIST_COMMITTED_OFFSETS, POLL, SEND, SUBSCRIBE, TXN};
+use crate::workloads::challenge::LISTED_COMMITS;
 use crate::workloads::prelude::*;
 
 /// The clients of all processes.
-#[derive(Default)]
 pub(super) struct LogClient {
     /// The consumer state of each process. A process with an unknown outcome never returns, so its
     /// state is dropped.
     consumers: Rc<RefCell<BTreeMap<Process, Consumer>>>,
+    /// Whether the completion of an `assign` has the committed offsets that the node listed.
+    records_commits: bool,
 }
 
 #[derive(Default)]
@@ -27,6 +29,8 @@ struct Consumer {
     position: Offsets,
     /// The keys that it asks its group for, if it is in one.
     subscribed: Option<Vec<String>>,
+    /// The committed offsets that the node has listed during the current operation.
+    listed: Option<Value>,
 }
 
 #[derive(Serialize)]
@@ -37,6 +41,12 @@ struct WithOffsets<'a> {
 #[derive(Serialize)]
 struct WithKeys<'a> {
     keys: &'a [String],
+}
+
+impl LogClient {
+    pub(super) fn new(records_commits: bool) -> Self {
+        Self { consumers: Rc::default(), records_commits }
+    }
 }
 
 impl Client for LogClient {
@@ -62,17 +72,21 @@ impl Client for LogClient {
 
     fn invoke(&self, connection: Connection, operation: Operation) -> Completion {
         let consumers = Rc::clone(&self.consumers);
+        let records_commits = self.records_commits;
         Box::pin(async move {
             let process = operation.process;
             let mut consumer = consumers.borrow_mut().remove(&process).unwrap_or_default();
             let is_idempotent = [ASSIGN, SUBSCRIBE.name, LIST_COMMITTED_OFFSETS.name]
                 .contains(&operation.f.as_str());
-            let ended = if operation.f == "crash" {
+            let mut ended = if operation.f == "crash" {
                 Operation { kind: OperationKind::Info, ..operation }
             } else {
                 let result = consumer.execute(&connection, &operation).await;
                 complete(operation, result, is_idempotent)
             };
+            if let Some(listed) = consumer.listed.take().filter(|_| records_commits) {
+                ended.extra.push((LISTED_COMMITS.into(), listed));
+            }
             if ended.kind != OperationKind::Info {
                 consumers.borrow_mut().insert(process, consumer);
             }
@@ -152,7 +166,9 @@ impl Consumer {
             self.position = keys.into_iter().map(|key| (key, 0)).collect();
             return Ok(());
         }
-        let committed = offsets(&list_commits(connection, &keys).await?);
+        let listed = list_commits(connection, &keys).await?;
+        let committed = offsets(&listed);
+        self.listed = Some(listed);
         let of = |key: &String| {
             self.position.get(key).or_else(|| committed.get(key)).copied().unwrap_or(0)
         };
