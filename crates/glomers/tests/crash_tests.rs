@@ -48,7 +48,7 @@ fn files_in_any_folder_of_a_host_are_tested() {
 #[test]
 #[ignore = "takes long"]
 fn one_sync_fails_and_the_next_succeeds() {
-    finds("leaves-holes", &["fail syncs on db", "db is killed"]);
+    finds("leaves-holes", &["syncs fail on db", "db is killed"]);
 }
 
 #[test]
@@ -95,6 +95,27 @@ fn a_broken_or_late_recovery_does_not_turn_off_the_crash_tests() {
         describe(&sandbox, traits, "", CLIENT);
         sweep(&sandbox, &format!("{LIGHT} --strategy crashes --seeds 0..2")).expect_code(code);
     }
+}
+
+#[test]
+fn a_crash_loop_tears_the_writes_of_one_node_dozens_of_times() {
+    let Some(sandbox) = project() else { return };
+    let loop_seed = "-w g-set --rate 10 --latency 1 --strategy crashes --seed 2";
+    describe(&sandbox, "", "count = 3", "[client]\nrun = './set_server client db-2'");
+    sweep(&sandbox, loop_seed).expect_code(0).expect_said(&["torn power failure"]);
+    let script = sandbox.read("faults.txt");
+    let kills = Vec::from_iter(script.lines().filter_map(|line| line.split_once(" kill ")));
+    assert!(kills.len() >= 24 && kills.iter().all(|kill| kill.1 == kills[0].1), "{script}");
+}
+
+#[test]
+#[ignore = "takes long"]
+fn a_plain_sweep_injects_each_promised_fault_and_lists_the_others() {
+    let Some(sandbox) = project() else { return };
+    describe(&sandbox, "", "", CLIENT);
+    let omitted =
+        "effect: asymmetric, duplication, flaky, one-way, partition, slow, clock and sync-stall.";
+    sweep(&sandbox, "-w g-set --rate 10 -j 1 --seeds 0..24").expect_code(0).expect_said(&[omitted]);
 }
 
 #[test]

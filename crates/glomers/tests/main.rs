@@ -39,6 +39,7 @@ mod planned_faults;
 mod progress;
 mod projects;
 mod protocol_page;
+mod recovery;
 mod regression_tests;
 mod released;
 mod run_page;

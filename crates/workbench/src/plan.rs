@@ -21,6 +21,7 @@ mod fault_script;
 pub(crate) mod hosts;
 mod operations;
 pub(crate) mod project;
+pub(crate) mod redundancy;
 mod revision;
 mod schedule;
 pub(crate) mod service;
@@ -49,6 +50,7 @@ pub use self::fault_script::FaultScript;
 pub use self::hosts::HostKind;
 pub(crate) use self::hosts::{Kind, OperatorCommand, PlannedHost};
 pub use self::operations::PlannedOperation;
+use self::redundancy::Redundancy;
 pub(crate) use self::revision::Behavior;
 pub use self::schedule::{PlannedDelay, Schedule};
 use self::service::Survey;
@@ -135,6 +137,10 @@ pub struct Plan {
     /// The attacks on recoveries that a sweep has planned for the adversary.
     #[serde(default, skip_serializing_if = "is_default")]
     pub episodes: Episodes,
+    /// The nodes without which the cluster must serve again after the episodes, and how long a
+    /// recovery may take.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub redundancy: Redundancy,
     /// Which data in a node's storage survives a kill.
     #[serde(default)]
     pub nemesis_kill_storage: KillStorage,
@@ -246,6 +252,9 @@ pub struct Load {
     /// Whether it reads them again late in the period without faults, instead of ending early.
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) has_full_calm: bool,
+    /// The index of the only node that random kills choose, modulo the number of those they may.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) only_victim: Option<usize>,
 }
 
 #[doc(hidden)]
@@ -292,6 +301,7 @@ impl Plan {
             survey: None,
             durable_roles: BTreeMap::new(),
             episodes: Episodes::default(),
+            redundancy: Redundancy::default(),
             nemesis_kill_storage: KillStorage::Kept,
             operations: None,
             availability: AvailabilityGoal::None,

@@ -150,6 +150,10 @@ kinds! {
     EndlessExchange = "endless-exchange",
     /// Nodes stopped serving requests.
     Recovery = "recovery",
+    /// After its faults, a cluster needs a node that it could do without before.
+    LostRedundancy = "lost-redundancy",
+    /// A recovery took far longer than a failover, which needs review.
+    SlowRecovery = "slow-recovery",
     /// Too many replies were malformed for a verdict.
     MalformedReplies = "malformed-replies",
     /// Too many requests were rejected for a verdict.

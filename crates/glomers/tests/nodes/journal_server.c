@@ -87,7 +87,12 @@ static void recover(void) {
     journal = open("journal", O_RDWR | O_CREAT | O_APPEND, 0644);
     if (has("resizes") && ftruncate(journal, 0) != 0) exit(1);
     if (has("reads-late")) read_other_files(1000);
-    if (!has("only-logs") && read(journal, set, sizeof set - 1) < 0) exit(1);
+    ssize_t size = has("only-logs") ? 0 : read(journal, set, sizeof set - 1);
+    if (size < 0) exit(1);
+    // A space ends each record. A torn write can leave a part of one, or zeros.
+    char *end = strrchr(set, ' ') ? strrchr(set, ' ') + 1 : set;
+    memset(end, 0, set + size - end);
+    if (end - set < size && ftruncate(journal, end - set) != 0) exit(1);
     if (!has("never-syncs") && fsync(journal) != 0) exit(1);
     if (has("recovers-in-place")) rewrite_in_place();
     if (has("recovers-slowly") && *set) sleep(30);
@@ -106,7 +111,7 @@ static int add(int number) {
     static int is_read_only;
     if (is_read_only) return 0;
     char *record = set + strlen(set);
-    sprintf(record, ",%d", number);
+    sprintf(record, ",%d ", number);
     if (has("adds-in-place")) {
         rewrite_in_place();
     } else if (!try_append(journal, record)) {
@@ -121,6 +126,16 @@ static int add(int number) {
         return 0;
     }
     return 1;
+}
+
+// The numbers, with only commas between them.
+static const char *values(void) {
+    static char text[sizeof set];
+    char *end = text;
+    for (const char *next = set + (*set != 0); *next; next++)
+        if (*next != ' ') *end++ = *next;
+    *end = 0;
+    return text;
 }
 
 static int read_line(int peer) {
@@ -170,7 +185,7 @@ int main(int count, char **arguments) {
         if (!read_line(peer)) continue;
         if (sscanf(line, "add %d", &number) == 1 && !add(number)) continue;
         if (strcmp(line, "compact") == 0) compact();
-        dprintf(peer, "%s\n", strcmp(line, "read") == 0 ? set + (*set != 0) : "");
+        dprintf(peer, "%s\n", strcmp(line, "read") == 0 ? values() : "");
     }
     return 1;
 }

@@ -27,7 +27,8 @@ class Store:
         self.lock, self.values = threading.Lock(), {}
         self.journal = os.open("journal", os.O_RDWR | os.O_CREAT | os.O_APPEND)
         with open("journal") as lines:
-            for line in lines:
+            # A torn write can leave a part of a line, or zeros.
+            for line in lines.read().partition("\0")[0].split("\n")[:-1]:
                 self.values.update(json.loads(line))
         # A failed sync may have left records that can be read, but are not on the disk.
         self.compact(BUG == "recovers-in-place")

@@ -126,6 +126,8 @@ pub(crate) struct Outcome {
     pub(crate) is_reached: Option<bool>,
     /// If it only observes: the events and their times, with whole lines of the log.
     pub(crate) events: Vec<(Duration, Point)>,
+    /// The hosts that the cluster then served without, each with the longest pause between writes.
+    pub(crate) absences: Vec<(NodeId, Duration)>,
 }
 
 impl Outcome {

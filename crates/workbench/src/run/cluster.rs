@@ -154,7 +154,7 @@ impl Cluster {
             executions: Vec::new(),
             next_client: 0,
             answers: Rc::default(),
-            replies: Rc::default(),
+            replies: Rc::new(RefCell::new(ReplyLog::new(plan))),
             spawn_failure: None,
         }
     }

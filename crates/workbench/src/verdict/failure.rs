@@ -151,6 +151,7 @@ impl Failure {
             FindingKind::EndlessLoop => "a node is in an endless loop",
             FindingKind::Limit => "a target was missed",
             FindingKind::Lost | FindingKind::LostWrite => "lost values",
+            FindingKind::LostRedundancy => "a replica did not recover",
             FindingKind::Malformed => "a malformed result",
             FindingKind::MissingWrite => "a node is missing writes",
             FindingKind::NodeExited => "a node exited",
@@ -190,8 +191,11 @@ impl Failure {
 
     /// Whether it is about metrics or recovery, which depend on the length of the run.
     pub(crate) fn needs_whole_run(&self) -> bool {
-        use FindingKind::{Availability, Limit, Recovery, Stats};
-        matches!(self.kinds().next(), Some(Availability | Limit | Recovery | Stats))
+        use FindingKind::{Availability, Limit, LostRedundancy, Recovery, Stats};
+        matches!(
+            self.kinds().next(),
+            Some(Availability | Limit | LostRedundancy | Recovery | Stats)
+        )
     }
 
     /// Like [`is_shown_by`](Self::is_shown_by), for a longer run. There the workload's checker may

@@ -14,7 +14,7 @@ use crate::workloads::assignment::Assignment;
 pub(super) struct Phase {
     pub(super) assignment: Assignment,
     concurrency: u64,
-    active_faults: usize,
+    pub(super) active_faults: usize,
     /// When a fault last began or ended; `None` before the first fault.
     pub(super) fault_changed_at: Option<Time>,
     /// Whether the final operations have begun.

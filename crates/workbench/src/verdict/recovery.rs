@@ -3,6 +3,11 @@
 //! An operation is *counted* if it is final, or if it begins after a grace period without faults.
 //! The run is invalid if no counted operation is served, or if a node that once served requests has
 //! sent no reply for a long time. A node that replies after the client's timeout is slow, not hung.
+//! But if the client of a cluster file reports its own timeout, the server has not replied.
+//!
+//! In a sweep, `outages` also compares the cluster with what it could do in the probe.
+
+mod outages;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -11,11 +16,12 @@ use glomers_check::{Finding, FindingKind, Operation, OperationKind, Validity, Va
 use glomers_node::Time;
 use glomers_protocol::{ErrorCode, NodeId};
 
+use self::outages::WriteOutages;
 use super::phase::Phase;
 use super::run_facts::is_local;
 use crate::plan::{KillStorage, Plan};
 use crate::text::{count, excerpt, grouped};
-use crate::workloads::clients::{ReplyLog, is_timeout};
+use crate::workloads::clients::{ReplyLog, has_relay, is_timeout};
 use crate::workloads::generator::LAST;
 
 /// How long the nodes may take to recover.
@@ -35,6 +41,8 @@ pub(super) struct Recovery {
     node_count: usize,
     recovery_time: Duration,
     has_failure_without_fault: bool,
+    has_relay: bool,
+    outages: Option<WriteOutages>,
 }
 
 /// The outcomes of the counted operations since a fault last began or ended.
@@ -58,7 +66,7 @@ struct Thread {
     /// Whether the operation in progress is counted.
     is_counted: bool,
     last_served_ns: Option<u64>,
-    /// The time and the index of the last counted timeout.
+    /// The time and the index of the last counted failure that may be a timeout.
     last_timeout: Option<(u64, u64)>,
     final_timeouts: u64,
     /// Whether its node replied to a counted operation that it is temporarily unavailable.
@@ -71,14 +79,19 @@ impl Recovery {
         Self {
             threads,
             has_failure_without_fault: false,
+            has_relay: has_relay(plan),
+            outages: WriteOutages::new(plan),
             counted: Counted::default(),
             node_count: plan.endpoints().len(),
             recovery_time: plan.recovery,
         }
     }
 
-    /// Starts counting again, because a fault began or ended.
-    pub(super) fn observe_fault(&mut self) {
+    /// Starts counting again, because a fault begins or ends. `phase` does not know that yet.
+    pub(super) fn observe_fault(&mut self, at: Time, has_begun: bool, phase: &Phase) {
+        if let Some(outages) = &mut self.outages {
+            outages.observe_fault(at, has_begun, phase);
+        }
         self.counted = Counted::default();
         for thread in &mut self.threads {
             *thread = Thread { last_served_ns: thread.last_served_ns, ..Thread::default() };
@@ -86,6 +99,7 @@ impl Recovery {
     }
 
     pub(super) fn observe(&mut self, operation: &Operation, phase: &Phase) {
+        self.observe_outages(operation, phase);
         let Some(thread) = phase.thread(operation).filter(|_| !is_local(operation)) else { return };
         let (thread, counted) = (&mut self.threads[thread], &mut self.counted);
         if operation.is_invoke() {
@@ -100,16 +114,34 @@ impl Recovery {
             counted.first_failure.get_or_insert(operation.index);
             self.has_failure_without_fault = true;
             counted.last_failure_ns = operation.time_ns;
-            if is_timeout(operation) {
-                counted.timed_out += 1;
+            if is_timeout(operation) || self.has_relay {
                 thread.last_timeout = Some((operation.time_ns, operation.index));
                 thread.final_timeouts += u64::from(phase.is_final);
+            }
+            if is_timeout(operation) {
+                counted.timed_out += 1;
             } else {
                 counted.errors += 1;
                 thread.was_turned_away |=
                     operation.error_name() == ErrorCode::TEMPORARILY_UNAVAILABLE.name();
                 counted.first_error.get_or_insert_with(|| describe_error(operation));
             }
+        }
+    }
+
+    fn observe_outages(&mut self, operation: &Operation, phase: &Phase) {
+        let Some(outages) = &mut self.outages else { return };
+        let Some(thread) = phase.thread(operation) else {
+            return outages.observe_nemesis(operation);
+        };
+        // A node may answer a read, or reject a `cas`, without its peers.
+        if operation.is_invoke() || operation.f == "read" || is_local(operation) {
+            return;
+        }
+        if operation.is_ok() {
+            outages.observe_success(operation);
+        } else if !is_served(operation) {
+            outages.observe_failure(operation, phase.node(thread));
         }
     }
 
@@ -127,8 +159,10 @@ impl Recovery {
         }
         let is_required = !plan.liveness.is_zero();
         let failed = self.counted.timed_out + self.counted.errors;
-        let violation =
-            self.cluster_is_down(is_required, phase, replies).or_else(|| self.hang(phase, replies));
+        let violation = (self.cluster_is_down(is_required, phase, replies))
+            .or_else(|| self.hang(phase, replies))
+            .or_else(|| self.outages.as_ref()?.lost_redundancy(replies));
+        let slow_recovery = self.outages.as_ref().and_then(|it| it.slow_recovery(replies));
         // A replay lists its operations, and a shrunk one may have none after the faults.
         let is_unconfirmed = self.counted.served == 0
             && !(self.counted.has_served_early && self.counted.has_ended_early && failed == 0)
@@ -141,6 +175,10 @@ impl Recovery {
                 (Validity::Invalid, Some(finding.with_text(sentence)))
             }
             Some(finding) => (Validity::Invalid, Some(finding)),
+            // An unconfirmed recovery comes first, because a longer wait may prove a violation.
+            None if slow_recovery.is_some() && !(is_required && is_unconfirmed) => {
+                (Validity::Unknown, slow_recovery)
+            }
             None if !is_required => return None,
             None if is_unconfirmed && self.counted.timed_out >= MIN_FAILED => {
                 let sentence = format!(
@@ -189,15 +227,15 @@ impl Recovery {
         let Counted {
             served, timed_out, errors, first_failure, last_failure_ns, first_error, ..
         } = &self.counted;
-        let unanswered: u64 = replies.unanswered().map(|(_, count)| count).sum();
+        let unserved = replies.unserved();
         let is_permanent =
             phase.fault_changed_at.is_some() && self.is_past_recovery(phase, *last_failure_ns);
-        // A late reply resets the count of its node.
-        let is_slow = unanswered < *timed_out && (phase.is_final || *errors == 0);
+        // A request that is served late resets the count of its node.
+        let is_slow = unserved < *timed_out && (phase.is_final || *errors == 0);
         // Clients that wait for their timeouts invoke few operations, so unanswered requests from
         // before the grace period count as well.
         let has_evidence =
-            timed_out + errors > 1 && errors + unanswered.max(*timed_out) >= MIN_FAILED;
+            timed_out + errors > 1 && errors + unserved.max(*timed_out) >= MIN_FAILED;
         let is_excused =
             is_slow || (is_required && *timed_out == 0 && self.may_have_missed_the_leader());
         if *served > 0 || is_excused || !has_evidence || !(is_required || is_permanent) {

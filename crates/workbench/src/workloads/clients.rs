@@ -5,6 +5,7 @@
 //! operation at a time. A message that answers no open request of its receiver changes nothing;
 //! [`ReplyLog`] counts it.
 
+mod relay;
 mod reply_log;
 mod uncaught;
 
@@ -20,6 +21,7 @@ use glomers_protocol::{Body, NodeId, RawBody, RpcError};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize, Serializer};
 
+pub(crate) use self::relay::has_relay;
 use self::reply_log::ClientLog;
 #[cfg(test)]
 pub(crate) use self::reply_log::reply_log_of;
@@ -146,12 +148,13 @@ impl ClientHandle {
         // A client has one request in flight at a time, so requests are numbered in the order they
         // are sent.
         let msg_id = self.log.sent(kind);
+        let sent_at = self.now();
         let reply = self.node.rpc_raw(target.clone(), request).timeout(timeout).verbatim().await;
         let reply = reply.map_err(|_| {
             self.log.timed_out(kind, msg_id, target, timeout);
             RequestError::TimedOut(timeout)
         })?;
-        self.log.replied(target.as_str());
+        self.log.replied(target, &reply.body, self.now().since(sent_at));
         Ok(reply)
     }
 

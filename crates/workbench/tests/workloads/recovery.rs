@@ -121,6 +121,40 @@ fn slow_nodes_and_late_failures_prove_nothing() {
     run(partitioned("echo"), &[], (Symptom::Hangs, 0)).assert_valid();
 }
 
+/// The verdict on three nodes that all develop a symptom at 21 s. The probe is said to have seen
+/// them serve without n1, but not without the `indispensable` ones. The run ends at 40 s.
+fn without_n1(script: &str, indispensable: &str, symptom: Symptom) -> Vec<String> {
+    let simulation = Simulation::new("echo").node_count(3).nemesis_script(script).rate_hz(20.0);
+    let run = |simulation: Simulation, illness| {
+        let total: &'static Cell<i64> = Box::leak(Box::default());
+        simulation.run(move |node| Router::new(Server { node, illness, total }).on(Server::echo))
+    };
+    let illness = Some((symptom, 21));
+    let replay = run(simulation.time_limit(Duration::from_secs(40)), illness).replay.to_string();
+    let plan = format!(
+        r#"plan {{"redundancy":{{"nodes":["n0","n1","n2"],"dispensable":["n1"],
+        "indispensable":[{indispensable}],"timeout":{{"secs":10,"nanos":0}}}},"#
+    );
+    let replay = replay.replacen("plan {", &plan.replace('\n', ""), 1);
+    kinds(&run(Simulation::replay(&replay), illness)).iter().map(ToString::to_string).collect()
+}
+
+#[test]
+fn redundancy_is_lost_only_if_nothing_else_explains_an_outage() {
+    const CUT: &str = "at 20s for 20s cut n1 from n0, n2";
+    assert_eq!(without_n1(CUT, "", Symptom::Hangs), ["lost-redundancy"]);
+    for (excuse, script, indispensable, symptom) in [
+        ("slow writes", CUT, "", Symptom::IsSlow),
+        ("n1 may have replaced the primary", CUT, r#""n0""#, Symptom::Hangs),
+        ("another node", "at 20s for 20s cut n2 from n0, n1", "", Symptom::Hangs),
+        ("a short absence", "at 32s for 8s cut n1 from n0, n2", "", Symptom::Hangs),
+        ("a recent fault", &format!("at 14s for 1s pause n0; {CUT}"), "", Symptom::Hangs),
+        ("a second fault", &format!("{CUT}; at 22s for 18s pause n0"), "", Symptom::Hangs),
+    ] {
+        assert!(without_n1(script, indispensable, symptom).is_empty(), "{excuse}");
+    }
+}
+
 #[test]
 fn a_run_without_operations_is_not_valid() {
     let outcome = Simulation::new("echo").rate_hz(0.0).run(|_| Router::new(()));

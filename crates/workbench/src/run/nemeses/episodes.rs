@@ -2,8 +2,10 @@
 //!
 //! An episode consists of `steps`, and the next one begins as soon as the cluster serves again.
 //! Like the adversary, it issues ordinary faults, at most one per nanosecond, so the run is
-//! recorded as a script.
+//! recorded as a script. The `absences` follow the last episode, and any that has left the cluster
+//! unable to serve without a host.
 
+mod absences;
 mod steps;
 
 use std::cell::RefCell;
@@ -18,6 +20,7 @@ use glomers_world::internal::stalls::Search;
 use glomers_world::internal::work;
 use glomers_world::{HAS_SUPERVISOR, World};
 
+use self::absences::Absences;
 use self::steps::{Participants, Progress, Step};
 use super::adversary::Order;
 use super::adversary::traffic::Traffic;
@@ -48,10 +51,16 @@ pub(super) struct EpisodeRunner {
     random: Random,
     pub(super) watcher: Watcher,
     participants: Participants,
+    absences: Option<Absences>,
+    /// Whether a round of absences follows the current episode.
+    needs_absences: bool,
     steps: Stages<Step>,
     start: StepStart,
     /// The hosts that have served a request during the current step.
     served: BTreeSet<NodeId>,
+    /// When it last made progress, and the longest time without any.
+    progress_at: Time,
+    longest_pause: Duration,
     /// The orders of the current step that are left.
     orders: VecDeque<Order>,
     not_before: Time,
@@ -90,9 +99,14 @@ impl EpisodeRunner {
             random: Random::derive(plan.seed, "nemesis episodes"),
             watcher: Watcher::of_points(plan, world),
             participants: Participants::default(),
+            absences: (plan.redundancy.applies_to(&plan.nodes))
+                .then(|| Absences::new(plan.redundancy.clone())),
+            needs_absences: false,
             steps: Stages::new([]),
             start: StepStart::default(),
             served: BTreeSet::new(),
+            progress_at: Time::ZERO,
+            longest_pause: Duration::ZERO,
             orders: VecDeque::new(),
             not_before: Time::ZERO + plan.nemesis_delay,
             active: Vec::new(),
@@ -137,7 +151,11 @@ impl EpisodeRunner {
                 return Some(order);
             }
             self.time_out();
+            if self.steps.remaining.is_empty() && !self.is_finished {
+                self.continue_absences();
+            }
             self.served.clear();
+            (self.progress_at, self.longest_pause) = (now, Duration::ZERO);
             let (work, disk_hits) = (work(context.world), self.disk_hits(context));
             self.start = StepStart { at: now, work, disk_hits };
             match self.steps.advance(now).cloned() {
@@ -220,9 +238,29 @@ impl EpisodeRunner {
     }
 
     fn count_cue(&mut self, now: Time) {
+        self.longest_pause = self.longest_pause.max(now.since(self.progress_at));
+        self.progress_at = now;
         self.steps.count_cue(now);
         self.steps.extend(now + self.episodes.timeout);
         self.not_before = now + REACTION_TIME;
+    }
+
+    /// Adds the next steps of the absences, if any are due before the next episode.
+    fn continue_absences(&mut self) {
+        let has_served = self.awaited().is_none();
+        let Some(absences) = &mut self.absences else { return };
+        if std::mem::take(&mut self.needs_absences) {
+            absences.plan_round();
+        }
+        if let (Some(host), Some(outcome)) = (absences.current(), self.outcomes.last_mut())
+            && has_served
+        {
+            outcome.absences.push((host.clone(), self.longest_pause));
+        }
+
+        let steps = absences.next(has_served);
+        self.is_finished = steps.is_empty() && absences.has_failed;
+        self.prepend(steps);
     }
 
     fn begin_episode(&mut self) {
@@ -233,6 +271,7 @@ impl EpisodeRunner {
         };
         self.steps = Stages::new([]);
         self.outcomes.push(Outcome { after_index: self.last_index, ..Outcome::default() });
+        self.needs_absences = self.outcomes.len() == self.episodes.list.len();
         if let Some((host, value)) = &episode.change {
             // A shrink may have dropped the episodes that made this change a supported one.
             if self.rollout.change(host, value).is_ok() {
@@ -274,6 +313,12 @@ impl EpisodeRunner {
                 self.begin(id, Fault::Kill(hosts.clone()), hosts);
             }
             Step::Cut(hosts) => self.begin(id, cut(&hosts), hosts),
+            Step::Isolate(host) => {
+                let others = self.hosts.iter().filter(|it| it.accepts("partition"));
+                let others = Vec::from_iter(others.map(|it| it.name.clone()));
+                let hosts = vec![host];
+                self.begin(id, Fault::Cut(BadLinks::between(&hosts, &others)), hosts);
+            }
             Step::Pause(hosts) => self.begin(id, Fault::Pause(hosts.clone()), hosts),
             Step::Stop(host) => {
                 let change = self.episode().change.clone().map(|(_, value)| value);
@@ -291,6 +336,7 @@ impl EpisodeRunner {
                 self.orders.push_back(Order::Begin(Fault::Run { command, node }));
             }
             Step::Silence => self.is_silent = true,
+            Step::Resume => self.is_silent = false,
             Step::Watch(hosts) => {
                 if let Some(moment) = moment_of(self.episode()) {
                     self.watcher.begin(&hosts, moment);
@@ -354,12 +400,14 @@ impl EpisodeRunner {
     /// Handles the end of a step, if that has waited in vain.
     fn time_out(&mut self) {
         let has_struck = self.outcomes.last().is_some_and(|it| it.is_reached.is_some());
+        let is_absence = self.absences.as_ref().is_some_and(|it| it.current().is_some());
         match self.awaited() {
             Some(Progress::Service) if self.outcomes.is_empty() => {
                 self.serving_count = self.served.len();
             }
             // The strike may have broken the cluster, which a takeover might repair.
-            Some(Progress::Writes) if has_struck => {
+            Some(Progress::Writes) if has_struck && !is_absence => {
+                self.needs_absences = true;
                 let is_end = |it: &Step| {
                     matches!(it, Step::Release | Step::Return(_) | Step::Await(Progress::Calm))
                 };

@@ -40,6 +40,7 @@ pub(super) struct Schedule {
     /// The probability that an aimed fault chooses the hosts at whose work it is aimed.
     on_hosts: f64,
     kills_only_durable: bool,
+    only_victim: Option<usize>,
 }
 
 enum Pace {
@@ -94,6 +95,7 @@ impl Schedule {
                 _ => ON_HOSTS,
             },
             kills_only_durable: plan.load.kills_only_durable,
+            only_victim: plan.load.only_victim,
         })
     }
 
@@ -127,14 +129,21 @@ impl Schedule {
         }
     }
 
-    /// Removes the nodes that must not be killed, which a disk error may do too. Returns whether
-    /// the fault is still needed.
+    /// Removes the nodes that must not be killed, which a disk error may do too, or replaces all by
+    /// the only victim. Returns whether the fault is still needed.
     fn permit(&self, fault: &mut Fault, context: &FaultContext<'_>) -> bool {
         let FaultContext { world, cluster } = context;
-        match fault {
-            Fault::Kill(nodes) | Fault::Disk(_, nodes) if self.kills_only_durable => {
-                let is_durable = |index| cluster.was_ever_durable(world, index);
-                nodes.retain(|node| cluster.index_of(node).is_some_and(is_durable));
+        let is_durable = |node: &NodeId| {
+            cluster.index_of(node).is_some_and(|index| cluster.was_ever_durable(world, index))
+        };
+        match (fault, self.only_victim) {
+            (Fault::Kill(nodes), Some(victim)) => {
+                let all = Vec::from_iter(cluster.targets(self.name).into_iter().filter(is_durable));
+                *nodes = Vec::from_iter(victim.checked_rem(all.len()).map(|it| all[it].clone()));
+                !nodes.is_empty()
+            }
+            (Fault::Kill(nodes) | Fault::Disk(_, nodes), _) if self.kills_only_durable => {
+                nodes.retain(is_durable);
                 !nodes.is_empty()
             }
             _ => true,

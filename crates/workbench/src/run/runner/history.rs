@@ -43,6 +43,7 @@ impl Runner<'_> {
         operation.index = self.next_index;
         operation.time_ns = self.elapsed().as_ns();
         self.next_index += 1;
+        self.cluster.replies().borrow_mut().observe_entry();
         if let Some(test) = self.test.as_mut().filter(|_| self.plan.has(Behavior::TEST_EVIDENCE)) {
             let is_calm = self.nemesis.is_idle_for(Duration::ZERO, Time::MAX);
             let failures = test.observe(&mut self.world, operation, is_calm);

@@ -37,7 +37,8 @@ pub(super) struct Evidence {
     lack: Option<Lack>,
     /// Whether concurrent executions of the test have failed, and no server has.
     fails_in_overlap: bool,
-    /// Whether it is valid, apart from the cases of a test that failed under the faults.
+    /// Whether it is valid, apart from the cases of a test that failed under the faults, and from
+    /// the length of a recovery.
     has_recovered: bool,
 }
 
@@ -89,7 +90,9 @@ impl Evidence {
             has_faults,
             lack: Lack::of(plan, run, &kinds).filter(|lack| has_faults || *lack == Lack::Results),
             fails_in_overlap,
-            has_recovered: run.validity == Validity::Valid || is_only_about_cases(run),
+            has_recovered: run.validity == Validity::Valid
+                || is_only_about_cases(run)
+                || run.failure.is_none() && kinds == [FindingKind::SlowRecovery],
         }
     }
 }

@@ -20,6 +20,7 @@ use super::effects::Roster;
 use super::grid::{self, Grid};
 use super::limits::Limits;
 use super::probe::Subject;
+use super::promise::possible_faults;
 use super::seed::{PROBE, Seed};
 use super::setup::{Reason, Setup, relevant_if};
 use super::strategies::{STRATEGIES, Strategy};
@@ -216,7 +217,14 @@ impl Campaign {
         let cases = self.setup.survey().map(|survey| survey.cases.clone()).unwrap_or_default();
         let reads_state = self.setup.base.reads_state();
         let state_file = self.subject().state_file.clone();
-        Roster { strategies, irrelevant, state_file, cases, reads_state }
+        // A user who names the faults knows which are left out.
+        let Setup { base, limits, subject, .. } = &*self.setup;
+        let mut faults = Vec::new();
+        if limits.adds_faults() && !limits.is_official {
+            let possible = possible_faults(base, !subject.durable_roles.is_empty());
+            faults.extend(possible.into_iter().map(str::to_owned));
+        }
+        Roster { strategies, irrelevant, faults, state_file, cases, reads_state }
     }
 
     /// The tables of the planned runs, without results.

@@ -20,6 +20,9 @@ pub struct Roster {
     /// The strategies that only the results list.
     #[serde(default)]
     pub(super) irrelevant: Vec<String>,
+    /// The faults that the report lists if they have taken effect in no seed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) faults: Vec<String>,
     pub(super) state_file: Option<String>,
     /// The cases of a test program.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -36,6 +39,9 @@ pub struct Effects {
     pub rows: Vec<StrategyEffects>,
     /// A file in which a node keeps its state.
     pub state_file: Option<String>,
+    /// The faults that have taken effect in no seed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    omitted_faults: Vec<String>,
 }
 
 /// What the seeds of one strategy have done.
@@ -65,7 +71,9 @@ impl Effects {
         };
         let mut rows: Vec<_> = roster.strategies.into_iter().map(row).collect();
         rows.compact_sort_by_key(|row| row.reason.is_some());
-        Self { rows, state_file: roster.state_file }
+        let mut omitted_faults = roster.faults;
+        omitted_faults.retain(|fault| rows.iter().all(|row| !row.faults.contains_key(fault)));
+        Self { rows, state_file: roster.state_file, omitted_faults }
     }
 
     /// The strategies that had seeds.
@@ -153,6 +161,10 @@ impl fmt::Display for Effects {
         }
         if let Some(unused) = self.describe_unused() {
             writeln!(formatter, "{}\n", escape(&unused))?;
+        }
+        if !self.omitted_faults.is_empty() {
+            let faults = list(&self.omitted_faults, self.omitted_faults.len());
+            writeln!(formatter, "Not tried, or without any effect: {}.\n", escape(&faults))?;
         }
         if let Some(file) = &self.state_file {
             writeln!(formatter, "The nodes keep files, such as `{}`.\n", escape(file))?;

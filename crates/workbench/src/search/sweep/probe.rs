@@ -4,10 +4,12 @@
 //! - `subject`: the result; `failed`: the runs that were not valid;
 //! - `sample`: the run that shows whether runs repeat;
 //! - `phases`: the points at which episodes attack; `roles`: what each role must survive there;
+//! - `redundancy`: the replicas that a cluster can do without;
 //! - `survey`: the runs of a [service](crate::search::service) and its test program.
 
 mod failed;
 mod phases;
+mod redundancy;
 pub(super) mod roles;
 mod sample;
 mod subject;
@@ -64,6 +66,11 @@ pub fn probe(plan: &Plan, limits: &Limits, executor: &Executor<'_>) -> Result<Su
             if limits.allows_episodes() {
                 subject.phases =
                     phases::survey(without_faults(plan), limits, &mut subject, executor)?;
+            }
+            // The seeds of a challenge are fixed.
+            if limits.allows_episodes() && !limits.is_official {
+                subject.redundancy =
+                    redundancy::measure(without_faults(plan), limits, &mut subject, executor)?;
             }
             subject
         }

@@ -5,7 +5,13 @@ use glomers_check::AvailabilityGoal;
 
 use crate::plan::settings::SettingKind;
 use crate::plan::{HostKind, Kind, Plan, PlannedHost};
+use crate::run::nemeses::{self, KILL, OPERATOR, STALL};
 use crate::workloads;
+
+/// What reports call a kill that loses unsynced data.
+pub(super) const POWER_FAILURE: &str = "power failure";
+/// One that keeps a random part of that data.
+pub(super) const TORN_POWER_FAILURE: &str = "torn power failure";
 
 /// Maelstrom never duplicates messages, so that fault must be named.
 const OF_MESSAGES: [&str; 5] = ["partition", "one-way", "loss", "reordering", "pause"];
@@ -41,6 +47,25 @@ pub(super) fn default_faults(plan: &Plan) -> Vec<&'static str> {
         "partition" | "one-way" => hosts.iter().filter(|it| it.accepts(fault)).count() > 1,
         _ => is_accepted(plan, fault),
     });
+    faults
+}
+
+/// The faults that could affect a plan's hosts, whether they promise to survive them or not, by
+/// their names in reports. Stalls and commands are left to the strategies of those names.
+pub(super) fn possible_faults(plan: &Plan, has_files: bool) -> Vec<&'static str> {
+    let has_links = plan.nodes.len() > 1 || plan.has_tcp();
+    let mut faults = nemeses::all();
+    faults.extend(nemeses::MACHINE_FAULTS.iter().map(|fault| fault.name));
+    faults.retain(|&fault| match fault {
+        STALL | OPERATOR => false,
+        KILL | "pause" | "clock" => true,
+        "reset" => plan.has_tcp(),
+        "sync-failure" | "sync-stall" | "write-failure" => has_files,
+        _ => has_links,
+    });
+    if has_files {
+        faults.extend([POWER_FAILURE, TORN_POWER_FAILURE]);
+    }
     faults
 }
 

@@ -98,9 +98,15 @@ impl Seed {
         let mut result = self.result(&judged);
         let Run { plan, conclusion, record: (behavior, record) } = judged.into_run();
         if result.validity != Verdict::Valid {
-            let powered = self.with_power(&plan, &conclusion)?.map(control).transpose()?;
-            let needs_power = powered.is_some_and(|run| run.conclusion.validity == Validity::Valid);
-            result.hint = self.hint(&plan, needs_power).or(result.hint);
+            let mut passes_with = None;
+            for nemesis_kill_storage in self.milder_kills(&plan, &conclusion) {
+                let milder = Plan { nemesis_kill_storage, ..Plan::clone(&plan) };
+                if control(CheckedPlan::new(milder)?)?.conclusion.validity != Validity::Valid {
+                    break;
+                }
+                passes_with = Some(nemesis_kill_storage);
+            }
+            result.hint = self.hint(&plan, passes_with).or(result.hint);
             let rerun = |plan| Ok(control(plan)?.conclusion);
             learn_templates(&mut result.cases, &plan, &rerun)?;
         }
@@ -153,17 +159,20 @@ impl Seed {
         result
     }
 
-    /// The failed run with kills in place of the power failures that the sweep has chosen. It
-    /// explains a failure, and never excuses it. Consensus has to survive them anyway.
-    fn with_power(&self, plan: &Plan, run: &Conclusion) -> Result<Option<CheckedPlan>, PlanError> {
+    /// What could replace the power failures that the sweep has chosen, the mildest first. Such a
+    /// run explains a failure, and never excuses it. Consensus has to survive them anyway.
+    fn milder_kills(&self, plan: &Plan, run: &Conclusion) -> Vec<KillStorage> {
         let base = &self.setup.base;
         let is_useful = ![base.nemesis_kill_storage, KillStorage::Kept]
             .contains(&plan.nemesis_kill_storage)
             && !is_consensus(base)
             && run.validity != Validity::Valid
             && run.facts.account.hits().any(|fault| fault.name == KILL);
-        let changed = || Plan { nemesis_kill_storage: KillStorage::Kept, ..plan.clone() };
-        is_useful.then(changed).map(CheckedPlan::new).transpose()
+        match plan.nemesis_kill_storage {
+            _ if !is_useful => Vec::new(),
+            KillStorage::Torn => vec![KillStorage::Kept, KillStorage::UnsyncedLost],
+            _ => vec![KillStorage::Kept],
+        }
     }
 
     /// Adds the coverage, and describes the episode in which a failure has appeared.
@@ -183,8 +192,13 @@ impl Seed {
     }
 
     /// How to rule out the choice that a failure may need.
-    fn hint(&self, plan: &Plan, needs_power: bool) -> Option<String> {
-        if !needs_power {
+    fn hint(&self, plan: &Plan, passes_with: Option<KillStorage>) -> Option<String> {
+        if passes_with == Some(KillStorage::UnsyncedLost) {
+            let hint = "the seed passes with power failures that tear no write. If the system need \
+                        not survive torn writes, add --nemesis-kill-storage unsynced-lost.";
+            return Some(hint.to_owned());
+        }
+        if passes_with.is_none() {
             let has_overlap = Policy::of(plan).has_chosen_overlap(plan);
             let hint = "if the test must never run concurrently with itself, add --concurrency 1.";
             return has_overlap.then(|| hint.to_owned());

@@ -6,8 +6,10 @@ use std::time::Duration;
 use glomers_node::Random;
 
 use super::limits::Swarm;
+use super::promise::{POWER_FAILURE, TORN_POWER_FAILURE};
 use super::setup::Setup;
 use super::{promise, swarm, varied};
+use crate::plan::episodes::{Episode, Phase};
 use crate::plan::service::PROBE_SEED;
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, KillStorage, Plan};
@@ -20,11 +22,10 @@ use crate::text::joined;
 const FIRST_LENGTH_S: u64 = 10;
 /// The fraction of seeds that run operator commands beside the faults of another strategy.
 const WITH_COMMANDS: f64 = 1.0 / 3.0;
+/// The fraction of the seeds with power failures in which those tear writes.
+const TORN: f64 = 0.5;
 /// The range of the mean pause between commands, which is also the mean length of their faults.
 const COMMAND_INTERVAL_MS: (u64, u64) = (300, 1_500);
-
-/// What reports call a kill that loses unsynced data.
-pub(super) const POWER_FAILURE: &str = "power failure";
 
 /// One seed of a strategy.
 pub(super) struct Turn<'a> {
@@ -92,6 +93,7 @@ impl Turn<'_> {
             Draft::Random(plan, variation) => {
                 let mut plan = Plan::clone(plan);
                 let values = varied::choose(&mut plan, &self.setup.limits);
+                self.require_redundancy(&mut plan);
                 let choices = [variation].into_iter().chain(&values).filter(|it| !it.is_empty());
                 (plan, joined(choices, ", "))
             }
@@ -169,9 +171,14 @@ impl Turn<'_> {
         self.set_interval(plan, self.interval(plan, COMMAND_INTERVAL_MS));
     }
 
-    /// Makes added kills lose unsynced data. They then spare the roles that never sync, and those
-    /// that are `volatile`.
+    /// Makes added kills lose unsynced data, in some seeds only a part of it. They then spare the
+    /// roles that never sync, and those that are `volatile`.
     pub(super) fn cut_power(&self, plan: &mut Plan) {
+        self.cut_power_with(plan, self.stream("torn writes").chance(TORN));
+    }
+
+    /// The same, with torn writes if `tears`, where the sweep may have any.
+    pub(super) fn cut_power_with(&self, plan: &mut Plan, tears: bool) {
         let (limits, hosts) = (&self.setup.limits, plan.hosts());
         let mut volatile = hosts.iter().filter(|host| host.is_volatile && host.accepts(KILL));
         let mut roles = plan.durable_roles.clone();
@@ -188,7 +195,11 @@ impl Turn<'_> {
             let script = format!("at {end} reset {}", joined(victims.map(|it| &it.name), ", "));
             plan.nemesis_script = Some(FaultScript::new(script));
         }
-        (plan.nemesis_kill_storage, plan.durable_roles) = (KillStorage::UnsyncedLost, roles);
+        // The seeds of a challenge are fixed, and a service does not answer for its database's log.
+        let is_torn = tears && !limits.is_official && !plan.has_test();
+        plan.nemesis_kill_storage =
+            if is_torn { KillStorage::Torn } else { KillStorage::UnsyncedLost };
+        plan.durable_roles = roles;
     }
 
     /// Lets executions of a test overlap, if they can. For a test that does not retry, it would not
@@ -233,12 +244,33 @@ impl Turn<'_> {
         }
         Draft::Random(Box::new(plan), choices.join(", "))
     }
+
+    /// Makes a plan require what the cluster could do in the probe.
+    fn require_redundancy(&self, plan: &mut Plan) {
+        let Setup { base, limits, subject, .. } = self.setup;
+        plan.redundancy.clone_from(&subject.redundancy);
+
+        // A command may remove a member on purpose, and a setting may change the quorum.
+        let is_command =
+            |it: &Episode| matches!(it.phase, Phase::Command(_) | Phase::RejoinAfter(_));
+        if plan.episodes.is_empty()
+            || plan.episodes.list.iter().any(is_command)
+            || plan.varied != varied::for_probe(base, limits).varied
+        {
+            plan.redundancy.dispensable.clear();
+        }
+        if plan.redundancy.applies_to(&plan.nodes) {
+            let absences = plan.redundancy.time_limit(plan.episodes.timeout);
+            plan.time_limit = plan.time_limit.saturating_add(absences);
+        }
+    }
 }
 
 /// What the report calls a fault of this plan.
 pub(super) fn fault_name<'a>(plan: &Plan, name: &'a str) -> &'a str {
     match (name, plan.nemesis_kill_storage) {
-        (KILL, KillStorage::UnsyncedLost | KillStorage::Torn) => POWER_FAILURE,
+        (KILL, KillStorage::UnsyncedLost) => POWER_FAILURE,
+        (KILL, KillStorage::Torn) => TORN_POWER_FAILURE,
         _ => name,
     }
 }

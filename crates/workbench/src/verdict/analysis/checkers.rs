@@ -138,8 +138,8 @@ impl Checkers {
             Input::Operation(operation) => self.observe(operation),
             Input::Rulings(rulings) => self.rulings.borrow_mut().extend_from_slice(rulings),
             Input::Fault { at, has_begun } => {
+                self.observers.recovery.observe_fault(*at, *has_begun, &self.observers.phase);
                 self.observers.phase.observe_fault(*at, *has_begun);
-                self.observers.recovery.observe_fault();
             }
             Input::FinalPhase => self.observers.phase.is_final = true,
         }

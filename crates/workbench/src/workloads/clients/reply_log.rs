@@ -6,12 +6,15 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
-use glomers_protocol::{ErrorCode, NodeId, RawValue, RpcError};
+use glomers_protocol::{Body, ErrorCode, NodeId, RawValue, RpcError};
 use serde::Deserialize;
 
+use super::relay::{Relay, Response};
+use crate::plan::Plan;
 use crate::text::{self, QUOTE_CHARS, excerpt, listed};
 
 /// How many error codes are counted separately for one kind of request; the others are counted
@@ -28,8 +31,15 @@ pub struct ReplyLog {
     second_init_replies: BTreeMap<NodeId, u64>,
     /// Error replies without a `code`, by the type of the request.
     without_code: Vec<(&'static str, ErrorTally)>,
-    /// The timeouts of each node since it last sent anything to a client.
+    relay: Option<Relay>,
+    /// The timeouts of each node since its last reply, including those of a cluster file's client.
     unanswered: BTreeMap<NodeId, u64>,
+    /// The timeouts of each node since it last served a request, however late. Without a relay,
+    /// any message to a client counts as that.
+    unserved: BTreeMap<NodeId, u64>,
+    /// The number of entries in the history: now, and at each request that was served too late.
+    history_length: u64,
+    served_late: BTreeSet<u64>,
 }
 
 /// The requests of one type.
@@ -165,6 +175,10 @@ impl fmt::Display for UnusableReplies {
 }
 
 impl ReplyLog {
+    pub(crate) fn new(plan: &Plan) -> Self {
+        Self { relay: Relay::of(plan), ..Self::default() }
+    }
+
     /// The requests by type, in the order of their first appearance.
     pub fn requests(&self) -> &[RequestTally] {
         &self.requests
@@ -190,6 +204,33 @@ impl ReplyLog {
     /// requests.
     pub(crate) fn unanswered(&self) -> impl Iterator<Item = (&NodeId, u64)> {
         self.unanswered.iter().map(|(node, count)| (node, *count))
+    }
+
+    /// How many requests have timed out since their nodes last served one.
+    pub(crate) fn unserved(&self) -> u64 {
+        self.unserved.values().sum()
+    }
+
+    /// Records that the history has grown by an entry.
+    pub(crate) fn observe_entry(&mut self) {
+        self.history_length += 1;
+    }
+
+    /// Whether a node served a request after its timeout, between these entries of the history.
+    pub(crate) fn has_served_late(&self, entries: Range<u64>) -> bool {
+        self.served_late.range(entries.start + 1..).next().is_some_and(|at| *at <= entries.end)
+    }
+
+    /// Records a reply that arrived this long after its request, and returns what it means.
+    fn observe_reply(&mut self, node: &str, body: &str, waited: Duration) -> Response {
+        let response = self.relay.map_or(Response::Served, |relay| relay.response(body, waited));
+        if response != Response::Missing {
+            self.unanswered.remove(node);
+        }
+        if response == Response::Served {
+            self.unserved.remove(node);
+        }
+        response
     }
 
     /// Replies of this node that could not be used.
@@ -274,6 +315,7 @@ impl ClientLog {
         tally.timeout = tally.timeout.max(timeout);
         *tally.timed_out_by_node.entry(node.clone()).or_default() += 1;
         *shared.unanswered.entry(node.clone()).or_default() += 1;
+        *shared.unserved.entry(node.clone()).or_default() += 1;
         let mut state = self.state.borrow_mut();
         state.timed_out.insert(msg_id, kind);
         if state.timed_out.len() > MAX_TIMED_OUT {
@@ -281,9 +323,12 @@ impl ClientLog {
         }
     }
 
-    /// Records that a node sent something to the client.
-    pub(crate) fn replied(&self, node: &str) {
-        self.shared.borrow_mut().unanswered.remove(node);
+    /// Records the reply to an open request, which was sent this long ago.
+    pub(crate) fn replied(&self, node: &NodeId, body: &str, waited: Duration) {
+        let mut shared = self.shared.borrow_mut();
+        if shared.observe_reply(node.as_str(), body, waited) == Response::Missing {
+            *shared.unanswered.entry(node.clone()).or_default() += 1;
+        }
     }
 
     pub(crate) fn failed_without_code(&self, kind: &'static str, node: &NodeId, text: &str) {
@@ -311,10 +356,18 @@ impl ClientLog {
 
     /// Records a message that is not the reply to an open request.
     pub(crate) fn unexpected(&self, src: &str, body: &RawValue) {
-        self.replied(src);
         let (fault, detail) = self.state.borrow().classify(body);
         let mut shared = self.shared.borrow_mut();
-        if fault == ReplyFault::SecondReply && self.state.borrow().sends_init && is_init_ok(body) {
+        shared.observe_reply(src, body.get(), Duration::MAX);
+        if fault == ReplyFault::Late && !has_type(body, RpcError::TYPE) {
+            let history_length = shared.history_length;
+            shared.served_late.insert(history_length);
+        }
+
+        if fault == ReplyFault::SecondReply
+            && self.state.borrow().sends_init
+            && has_type(body, "init_ok")
+        {
             *shared.second_init_replies.entry(src.into()).or_default() += 1;
         } else {
             shared.count_unusable(fault, src, body.get(), detail);
@@ -331,9 +384,9 @@ struct Keys<'a> {
     in_reply_to: Option<&'a RawValue>,
 }
 
-fn is_init_ok(body: &RawValue) -> bool {
+fn has_type(body: &RawValue, name: &str) -> bool {
     let kind = serde_json::from_str::<Keys<'_>>(body.get()).ok().and_then(|keys| keys.kind);
-    kind.is_some_and(|kind| kind.get() == r#""init_ok""#)
+    kind.is_some_and(|kind| kind.get().trim_matches('"') == name)
 }
 
 impl ClientState {

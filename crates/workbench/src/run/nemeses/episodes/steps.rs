@@ -48,6 +48,8 @@ pub(super) enum Step {
     Remove(Vec<NodeId>),
     /// Only cuts them off.
     Cut(Vec<NodeId>),
+    /// Cuts a host off from its peers and from the clients of a cluster file.
+    Isolate(NodeId),
     Kill(Vec<NodeId>),
     Pause(Vec<NodeId>),
     /// Sends SIGTERM.
@@ -63,6 +65,8 @@ pub(super) enum Step {
     Run(String, NodeId),
     /// The clients invoke nothing until the point, so that all calls belong to the phase.
     Silence,
+    /// Ends the silence without a strike.
+    Resume,
     /// From now on, the episode's point on one of these hosts skips ahead to the strike.
     Watch(Vec<NodeId>),
     Await(Progress),

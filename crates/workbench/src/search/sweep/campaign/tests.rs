@@ -11,6 +11,7 @@ use crate::run::nemeses::adversary::{FAULTS, TACTICS};
 use crate::run::nemeses::{ADVERSARY, OPERATOR, STALL};
 use crate::search::sweep::Swarm;
 use crate::search::sweep::probe::PhasePoints;
+use crate::search::sweep::turn::fault_name;
 
 const CLIENT: &str = "[client]\nrun = 'client'";
 const TEST: &str = "[test]\nrun = 'test'";
@@ -284,21 +285,30 @@ fn a_system_gets_the_faults_that_it_promises_to_survive() {
         let subject = syncs.map(|syncs| durable(&plan, syncs)).unwrap_or_default();
         let mut names = BTreeSet::new();
         for plan in plans(plan, subject) {
-            let cuts_power =
-                plan.has_fault("kill") && plan.nemesis_kill_storage != KillStorage::Kept;
-            names.extend(plan.nemesis.into_iter().chain(cuts_power.then(|| "power".to_owned())));
+            names.extend(plan.nemesis.iter().map(|name| fault_name(&plan, name).to_owned()));
+            names.extend(plan.load.only_victim.map(|_| "crash loop".to_owned()));
         }
         Vec::from_iter(names).join(" ")
     };
     let (set, network) =
         (|| Plan::new("g-set", 0), "adversary loss one-way partition pause reordering");
     assert_eq!(faults(set(), None), "");
-    assert_eq!(faults(set(), Some(false)), "kill write-failure");
-    assert_eq!(faults(set(), Some(true)), "kill power sync-failure write-failure");
+    assert_eq!(faults(set(), Some(false)), "crash loop kill write-failure");
+    let disks = "crash loop kill power failure sync-failure torn power failure write-failure";
+    assert_eq!(faults(set(), Some(true)), disks);
     assert_eq!(faults(Plan::new("lin-kv", 0), None), network);
     assert_eq!(faults(Plan::new("txn-rw-register", 0), None), network);
     assert_eq!(faults(cluster("g-set", "", CLIENT), None), format!("{network} reset"));
     assert_eq!(faults(cluster("lin-kv", "faults = ['reset']", CLIENT), None), "reset");
     let cache = cluster("g-set", "faults = ['kill']\nvolatile = true", CLIENT);
-    assert_eq!(faults(cache, Some(true)), "kill");
+    assert_eq!(faults(cache, Some(true)), "crash loop kill");
+}
+
+#[test]
+fn the_seeds_of_a_challenge_have_no_torn_writes_and_no_crash_loops() {
+    let (plan, limits) = (Plan::new("lin-kv", 0), Limits { is_official: true, ..no_options() });
+    let campaign = Campaign::new(plan.clone(), limits, durable(&plan, true)).unwrap();
+    for (plan, _) in (0..200).map(|seed| campaign.plan(seed)) {
+        assert!(plan.nemesis_kill_storage != KillStorage::Torn && plan.load.only_victim.is_none());
+    }
 }

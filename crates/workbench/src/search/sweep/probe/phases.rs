@@ -28,7 +28,7 @@ const MAX_POINTS: usize = 40;
 
 /// The points of all phases. `plan` has no faults.
 pub(super) fn survey(
-    mut plan: Plan,
+    plan: Plan,
     limits: &Limits,
     subject: &mut Subject,
     executor: &Executor<'_>,
@@ -38,30 +38,7 @@ pub(super) fn survey(
     if episodes.is_empty() {
         return Ok(Vec::new());
     }
-    let nodes = if episodes.need_one_node() { 1 } else { NODES };
-    if limits.swarm.nodes && plan.min_node_count() <= nodes && nodes < plan.nodes.len() {
-        plan.nodes = numbered_nodes(nodes);
-    }
-    if limits.swarm.clients {
-        plan.concurrency = CLIENTS_PER_NODE * plan.endpoints().len();
-    }
-    let plan = CheckedPlan::new(Plan {
-        rate_hz: RATE_HZ,
-        latency: if plan.latency.is_none() {
-            Latency::constant_ms(LATENCY_MS)
-        } else {
-            plan.latency
-        },
-        time_limit: episodes.time_limit(),
-        recovery: Duration::ZERO,
-        nemesis: vec![ADVERSARY.to_owned()],
-        episodes,
-        load: Load { is_aimed: true, ..Load::default() },
-        fail_fast: false,
-        seed: 0,
-        ..plan
-    })?;
-    let run = Run::execute(plan, executor)?;
+    let run = Run::execute(CheckedPlan::new(plan_of(episodes, plan, limits))?, executor)?;
     let outcomes = &run.conclusion.facts.account.episodes;
     subject
         .failed_runs
@@ -92,6 +69,33 @@ pub(super) fn survey(
         all.push(PhasePoints { role: role.clone(), phase: phase.clone(), points, is_whole });
     }
     Ok(all)
+}
+
+/// A run of these episodes on a small cluster, with a fixed load.
+pub(super) fn plan_of(episodes: Episodes, mut plan: Plan, limits: &Limits) -> Plan {
+    let nodes = if episodes.need_one_node() { 1 } else { NODES };
+    if limits.swarm.nodes && plan.min_node_count() <= nodes && nodes < plan.nodes.len() {
+        plan.nodes = numbered_nodes(nodes);
+    }
+    if limits.swarm.clients {
+        plan.concurrency = CLIENTS_PER_NODE * plan.endpoints().len();
+    }
+    Plan {
+        rate_hz: RATE_HZ,
+        latency: if plan.latency.is_none() {
+            Latency::constant_ms(LATENCY_MS)
+        } else {
+            plan.latency
+        },
+        time_limit: episodes.time_limit(),
+        recovery: Duration::ZERO,
+        nemesis: vec![ADVERSARY.to_owned()],
+        episodes,
+        load: Load { is_aimed: true, ..Load::default() },
+        fail_fast: false,
+        seed: 0,
+        ..plan
+    }
 }
 
 /// The events that have been seen, with each phrase of a log by itself.

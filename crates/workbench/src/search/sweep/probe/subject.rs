@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::failed::FailedProbe;
 use super::sample::Sample;
 use crate::plan::episodes::{Phase, Point};
+use crate::plan::redundancy::Redundancy;
 use crate::plan::service::Survey;
 use crate::plan::test::{Habits, as_rules};
 use crate::plan::{KillStorage, Plan, PlannedHost};
@@ -48,6 +49,9 @@ pub struct Subject {
     /// The phases of each role.
     #[serde(default, rename = "recoveries", skip_serializing_if = "Vec::is_empty")]
     pub(crate) phases: Vec<PhasePoints>,
+    /// The replicas that it can do without.
+    #[serde(default, skip_serializing_if = "Redundancy::is_unknown")]
+    pub(crate) redundancy: Redundancy,
     /// The probe's own runs that have failed, although the system must survive their faults.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) failed_runs: Vec<FailedProbe>,

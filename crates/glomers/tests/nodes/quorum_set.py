@@ -1,0 +1,92 @@
+"""A set on the hosts db-1 to db-3, of which any two can serve.
+
+quorum_set.py TRAIT serve HOST       a server. TRAIT is what db-3 does after a restart.
+quorum_set.py TIMEOUT client HOST    its client for g-set, which gives up after TIMEOUT seconds
+"""
+
+import json
+import os
+import random
+import socket
+import sys
+import threading
+import time
+
+OPTION, MODE, HOST = sys.argv[1:]
+PEERS = [host for host in ("db-1", "db-2", "db-3") if host != HOST]
+
+
+def ask(host, request, timeout):
+    try:
+        with socket.create_connection((host, 7000), timeout) as link:
+            link.sendall(json.dumps(request).encode() + b"\n")
+            return json.loads(link.makefile().readline())
+    except (OSError, ValueError) as error:
+        return {"type": "error", "code": 13, "text": str(error)}
+
+
+class Server:
+    def __init__(self):
+        self.trait = OPTION if HOST == "db-3" and os.path.exists("log") else None
+        self.started, self.stalled_until = time.monotonic(), 0
+        self.log = os.open("log", os.O_RDWR | os.O_CREAT | os.O_APPEND)
+        self.elements = set(map(int, os.read(self.log, 1 << 20).split()))
+
+    def merge(self, elements):
+        new = set(elements) - self.elements
+        os.write(self.log, b"".join(b"%d\n" % element for element in new))
+        self.elements |= new
+        return {"type": "merge", "value": list(self.elements)}
+
+    def answer(self, request):
+        now = time.monotonic()
+        if request["type"] == "stall":
+            self.stalled_until = now + 25
+        if self.trait == "hangs" or now < self.stalled_until:
+            return None
+        if self.trait == "drops-out" or self.trait == "catches-up-slowly" and now < self.started + 60:
+            return {"type": "error"} if request["type"] == "merge" else ask(random.choice(PEERS), request, 0.6)
+        if request["type"] == "merge":
+            return self.merge(request["value"])
+        if self.trait == "refuses":
+            return {"type": "error", "code": 13, "text": "ask the leader"}
+
+        own = self.merge([request["element"]] if request["type"] == "add" else [])
+        for peer in PEERS:
+            if (reply := ask(peer, own, 0.2))["type"] == "merge":
+                self.merge(reply["value"])
+                return {"type": "add_ok"} if request["type"] == "add" else reply | {"type": "read_ok"}
+        return {"type": "error", "code": 13, "text": "no quorum"}
+
+    def handle(self, link):
+        with link:
+            try:
+                if reply := self.answer(json.loads(link.makefile().readline())):
+                    link.sendall(json.dumps(reply).encode() + b"\n")
+                else:
+                    link.recv(1)
+            except (OSError, ValueError):
+                pass
+
+
+def serve():
+    server, listener = Server(), socket.create_server(("", 7000))
+    if server.trait == "stalls-all":
+        server.answer({"type": "stall"})
+        for peer in PEERS:
+            ask(peer, {"type": "stall"}, 0.2)
+    while True:
+        threading.Thread(target=server.handle, args=[listener.accept()[0]], daemon=True).start()
+
+
+def relay(message):
+    request = message["body"]
+    reply = {"type": "init_ok"} if request["type"] == "init" else ask(HOST, request, float(OPTION))
+    body = reply | {"in_reply_to": request["msg_id"]}
+    os.write(1, json.dumps({"src": message["dest"], "dest": message["src"], "body": body}).encode() + b"\n")
+
+
+if MODE == "serve":
+    serve()
+for line in sys.stdin:
+    threading.Thread(target=relay, args=[json.loads(line)], daemon=True).start()

@@ -1,0 +1,83 @@
+//! A cluster passes only if every server has recovered.
+
+use crate::operator_commands::assert_replays_exactly;
+use crate::support::requirements::is_installed;
+use crate::support::{Ended, Sandbox, has_virtual_time};
+
+/// Glomers waits five seconds for these requests.
+const LOAD: &str = "--cluster set.toml -w g-set --latency 1";
+
+fn project() -> Option<Sandbox> {
+    let sandbox =
+        (has_virtual_time() && is_installed("python3", "--version")).then(Sandbox::new)?;
+    sandbox.write("quorum_set.py", include_str!("nodes/quorum_set.py"));
+    Some(sandbox)
+}
+
+/// `habit` is what db-3 does after a restart.
+fn describe(sandbox: &Sandbox, habit: &str, client_timeout_s: f64) {
+    let program = "python3 -S {here}/quorum_set.py";
+    let file = format!(
+        "version = 4\n[host.db]\ncount = 3\nrun = '{program} {habit} serve {{node}}'\n\
+         ready.port = 7000\n[client]\nrun = '{program} {client_timeout_s} client {{node}}'"
+    );
+    sandbox.write("set.toml", file);
+}
+
+fn restart(sandbox: &Sandbox, habit: &str, client_timeout_s: f64) -> Ended {
+    describe(sandbox, habit, client_timeout_s);
+    sandbox.write("faults.txt", "at 3s for 100ms kill db-3");
+    sandbox.glomers(format!("test {LOAD} --time-limit 30 --seed 1 --nemesis-script faults.txt"))
+}
+
+fn sweep(sandbox: &Sandbox, habit: &str, options: &str) -> Ended {
+    describe(sandbox, habit, 1.0);
+    sandbox.glomers(format!("sweep {LOAD} --rate 6 --strategy recovery -x -j 1 {options}"))
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_hung_member_is_invalid_whatever_the_timeout_of_its_client() {
+    let Some(sandbox) = project() else { return };
+    for timeout_s in [0.5, 3.0, 8.0] {
+        restart(&sandbox, "hangs", timeout_s).expect_code(1).expect_said(&["db-3 did not recover"]);
+    }
+    assert_replays_exactly(&sandbox, 1);
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_member_may_refuse_requests() {
+    let Some(sandbox) = project() else { return };
+    restart(&sandbox, "refuses", 0.5).expect_code(2).expect_said(&["final read"]);
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_lost_replica_is_found_replayed_shrunk_and_kept() {
+    const FINDING: &[&str] = &["no longer serve writes without db-"];
+    let Some(sandbox) = project() else { return };
+    sweep(&sandbox, "drops-out", "--seeds 0..4").expect_code(1).expect_said(FINDING);
+    assert_replays_exactly(&sandbox, 1);
+    sandbox.glomers("shrink --max-runs 3 -j 1").expect_code(1).expect_said(FINDING);
+    sandbox.glomers("keep --max-seeds 0").expect_code(0);
+    sandbox.glomers("replay regressions").expect_code(1).expect_said(FINDING);
+
+    describe(&sandbox, "none", 1.0);
+    sandbox.glomers("replay regressions").expect_code(0);
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_replica_may_take_a_minute_to_catch_up() {
+    let Some(sandbox) = project() else { return };
+    sweep(&sandbox, "catches-up-slowly", "--seeds 0..2").expect_code(0);
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_recovery_of_many_failovers_needs_review_unless_the_options_allow_it() {
+    let Some(sandbox) = project() else { return };
+    sweep(&sandbox, "stalls-all", "--seeds 0..2").expect_code(2).expect_said(&["needs review"]);
+    sweep(&sandbox, "stalls-all", "--seeds 0..2 --recovery-time 40").expect_code(0);
+}
