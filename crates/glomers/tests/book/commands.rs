@@ -132,6 +132,9 @@ fn run(commands: &[String]) -> Vec<Output> {
     if commands.iter().any(|command| command == "cd ../shop") {
         prepare_shop(&sandbox);
     }
+    if commands.iter().any(|command| command.contains("server.py")) {
+        prepare_server(&sandbox);
+    }
     if commands.iter().any(|command| command.starts_with("cargo ")) {
         prepare_rust(&sandbox);
     }
@@ -258,6 +261,13 @@ fn prepare_bank(sandbox: &Sandbox) {
     sandbox.write("bank/shop.h", include_str!("../nodes/shop.h"));
     sandbox.write("bank/cluster.toml", include_str!("bank.toml"));
     compile(&sandbox.path().join("bank"), "cc -w -o bank bank.c");
+}
+
+/// Creates the reader's own server, with its client and its cluster file.
+fn prepare_server(sandbox: &Sandbox) {
+    sandbox.write("server.py", include_str!("../../../../docs/src/own-server/server.py"));
+    sandbox.write("client.py", include_str!("../../../../docs/src/own-server/client.py"));
+    sandbox.write("cluster.toml", include_str!("../../../../docs/src/own-server/cluster.toml"));
 }
 
 /// Creates the reader's own project, which has no cluster file yet.
