@@ -1,4 +1,4 @@
-"""The systems and bugs of bugs.toml, and the bugs of set-aside/bugs.toml."""
+"""The systems and bugs of bugs.toml."""
 
 import re
 import tomllib
@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import Any
 
 HERE = Path(__file__).resolve().parent
-SET_ASIDE = HERE / "set-aside"
 
 
 @dataclass(frozen=True)
@@ -71,31 +70,19 @@ class Bug:
     system: System
     broken: str
     fixed: str | None
-    is_set_aside: bool
     symptom: Symptom
     proof: Proof | None
 
 
 def load() -> list[Bug]:
-    tables = read_catalog(HERE)["system"]
-    systems = {name: System(name, table["latest"], table) for name, table in tables.items()}
-    return [
-        parse_bug(name, table, systems[name.rpartition("-")[0]], folder)
-        for folder in (HERE, SET_ASIDE)
-        for name, table in read_catalog(folder)["bug"].items()
-    ]
+    catalog = tomllib.loads((HERE / "bugs.toml").read_text())
+    systems = {name: System(name, table["latest"], table) for name, table in catalog["system"].items()}
+    return [parse_bug(name, table, systems[name.rpartition("-")[0]]) for name, table in catalog["bug"].items()]
 
 
-def read_catalog(folder: Path) -> dict[str, Any]:
-    return tomllib.loads((folder / "bugs.toml").read_text())
-
-
-def parse_bug(name: str, table: dict[str, Any], system: System, folder: Path) -> Bug:
+def parse_bug(name: str, table: dict[str, Any], system: System) -> Bug:
     patterns = table["symptom"]
     lists = (patterns.get(key, []) for key in ("faults", "not-faults", "logs"))
     symptom = Symptom(patterns["finding"], *lists)
-    is_set_aside = folder == SET_ASIDE
-    proof = Proof(folder / f"{name}.txt", table["proof"].split()) if "proof" in table else None
-    if is_set_aside and not (proof and "fixed" in table):
-        raise ValueError(f"{name} is set aside, so it needs the keys `proof` and `fixed`")
-    return Bug(name, system, table["broken"], table.get("fixed"), is_set_aside, symptom, proof)
+    proof = Proof(HERE / "proofs" / f"{name}.txt", table["proof"].split()) if "proof" in table else None
+    return Bug(name, system, table["broken"], table.get("fixed"), symptom, proof)

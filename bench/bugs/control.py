@@ -35,4 +35,4 @@ def seed_failures(fixed: Workspace, seed: int) -> list[str]:
     report = json.loads(fixed.run_to_verdict(sweep_arguments(seed, seed + 1)).output)
     if not report["seeds"]["count"]:
         sys.exit(f"the sweep did not run seed {seed}; see {fixed.folder / 'log'}")
-    return [run for _, run in invalid_runs(report, fixed.folder)]
+    return invalid_runs(report, fixed.folder)

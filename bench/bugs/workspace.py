@@ -12,6 +12,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -40,17 +41,25 @@ def program_digest(glomers: Path) -> str:
 
 
 @functools.cache
-def has_operator_commands(glomers: Path) -> bool:
-    """Whether this build accepts `operator`. The probe has no client or test, so it never runs."""
+def has_key(glomers: Path, key: str) -> bool:
+    """Whether this build accepts a key of a host. The probe has no client or test, so it never runs."""
     with tempfile.TemporaryDirectory() as folder:
-        Path(folder, "probe.toml").write_text(
-            'version = 2\n[host.a]\nrun = "true"\noperator.b = "true"\n'
-        )
+        Path(folder, "probe.toml").write_text(f'version = 2\n[host.a]\nrun = "true"\n{key}.b = "true"\n')
         command = [str(glomers), "test", "--no-config", "--cluster", "probe.toml"]
         errors = subprocess.run(
             command, cwd=folder, capture_output=True, text=True, check=False
         ).stderr
-    return "`operator`" not in errors
+    return f"`{key}` is not a key" not in errors
+
+
+def cluster_file_for(glomers: Path, text: str) -> str:
+    """An older build gets the file without operator commands, or with the default of each varied setting."""
+    if not has_key(glomers, "operator"):
+        text = re.sub(r"(?m)^operator\..*\n", "", text)
+    if not has_key(glomers, "vary"):
+        for line, name, values in re.findall(r"(?m)^(vary\.(\S+) = (.*)\n)", text):
+            text = text.replace(line, "").replace(f"{{{name}}}", str(json.loads(values)[-1]))
+    return text
 
 
 def is_running(pid: int) -> bool:
@@ -96,8 +105,8 @@ class Workspace:
         (self.folder / "release").symlink_to(self.release)
         for path in self.harness:
             content = path.read_bytes()
-            if path.name == "cluster.toml" and not has_operator_commands(self.glomers):
-                content = re.sub(rb"(?m)^operator\..*\n", b"", content)
+            if path.name == "cluster.toml":
+                content = cluster_file_for(self.glomers, content.decode()).encode()
             (self.folder / path.name).write_bytes(content)
             shutil.copymode(path, self.folder / path.name)
         # Otherwise the first node would write these files, and its seed would not repeat.
@@ -113,8 +122,13 @@ class Workspace:
             sys.exit(f"`glomers {arguments[0]}` ended with status {execution.status}; see {log}")
         return execution
 
-    def execute(self, arguments: list[str], budget: float = math.inf) -> Execution:
-        """Runs Glomers. At the budget or after Ctrl-C, one SIGINT makes it report and exit."""
+    def execute(
+        self, arguments: list[str], budget: float = math.inf, watch: Callable[[float], None] = lambda cpu: None
+    ) -> Execution:
+        """Runs Glomers. At the budget or after Ctrl-C, one SIGINT makes it report and exit.
+
+        `watch` gets the CPU seconds so far, twice per second.
+        """
         # `python3` must be the interpreter that the packages were installed for.
         environment = {**os.environ, "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"}
         with (self.folder / "log").open("a", buffering=1) as log, tempfile.TemporaryFile(
@@ -132,7 +146,8 @@ class Workspace:
             )
             is_canceled = False
             try:
-                while is_running(process.pid) and cpu_of_tree(process.pid) < budget:
+                while is_running(process.pid) and (cpu := cpu_of_tree(process.pid)) < budget:
+                    watch(cpu)
                     time.sleep(0.5)
             except KeyboardInterrupt:
                 is_canceled = True

@@ -37,10 +37,11 @@ func serve(ip string, ips []string) {
 	}
 	store := openStorage(members)
 	s := &server{outboxes: map[uint64]chan raftpb.Message{}}
-	// The library has no defaults for its timeouts and limits, so these settings are etcd's.
+	// The library has no defaults for its timeouts and limits, so they are etcd's.
 	s.Node = raft.RestartNode(&raft.Config{
 		ID: members[slices.Index(ips, ip)], Storage: store, CheckQuorum: true,
-		ElectionTick: 10, HeartbeatTick: 1, MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 512,
+		ElectionTick: 10, HeartbeatTick: 1,
+		MaxSizePerMsg: uint64(size("MESSAGE_BYTES")), MaxInflightMsgs: size("MESSAGES_IN_FLIGHT"),
 	})
 	for index, id := range members {
 		s.outboxes[id] = make(chan raftpb.Message, 4096)

@@ -12,6 +12,7 @@ import (
 	"log"
 	"net"
 	"os"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -36,6 +37,11 @@ func must[T any](value T, err error) T {
 		log.Fatal(err)
 	}
 	return value
+}
+
+// A size that the cluster file varies, from an environment variable.
+func size(name string) int {
+	return must(strconv.Atoi(os.Getenv(name)))
 }
 
 // The idle connections to each server.

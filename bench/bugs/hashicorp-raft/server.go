@@ -64,14 +64,13 @@ type server struct {
 	members []raft.Server
 }
 
-// Runs with the default settings, and stores the log as Consul does: in BoltDB, behind a cache.
+// Stores the log as Consul does: in BoltDB, behind a cache.
 func serve(ip string, ips []string) {
 	var s server
 	for _, member := range ips {
 		s.members = append(s.members, raft.Server{ID: raft.ServerID(member), Address: raft.ServerAddress(member + raftPort)})
 	}
-	settings := raft.DefaultConfig()
-	settings.LocalID, settings.LogLevel = raft.ServerID(ip), "INFO"
+	settings := newSettings(ip)
 	// By default, Raft shuts down in a demoted leader. Consul also disables that.
 	settings.ShutdownOnRemove = false
 	store := must(boltdb.NewBoltStore("raft.db"))

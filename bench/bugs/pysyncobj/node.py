@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""A lin-kv node on PySyncObj, with a journal, a dump file and the default settings. Reads go through the log."""
+"""A lin-kv node on PySyncObj, with a journal, a dump file and sometimes small sizes. Reads go through the log."""
 
 import functools
 import json
 import logging
 import os
+import random
 import sys
 import threading
 import traceback
@@ -19,12 +20,17 @@ PORT = 4321
 TEMPORARILY_UNAVAILABLE, CRASH, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED = 11, 13, 20, 22
 # These are reported before a command is in any log. After the others, another leader may still commit it.
 REJECTED = (FAIL_REASON.QUEUE_FULL, FAIL_REASON.MISSING_LEADER, FAIL_REASON.NOT_LEADER)
+# Only a cluster file has the key `vary`, so each start of a node chooses for itself.
+SMALL_SIZES = {"logCompactionMinEntries": 50, "logCompactionBatchSize": 256, "appendEntriesBatchSizeBytes": 1024}
+SMALL_SHARE = 1 / 3
 
 
 class Registers(SyncObj):
     def __init__(self, name: str, names: list[str]) -> None:
+        sizes = SMALL_SIZES if random.Random(os.environ["GLOMERS_NODE_SEED"]).random() < SMALL_SHARE else {}
+        print(f"sizes: {sizes or 'the defaults'}", file=sys.stderr)
         # A dump has only the attributes that are set after the constructor of the library, so `tick` starts later.
-        settings = SyncObjConf(journalFile="journal", fullDumpFile="dump", autoTick=False)
+        settings = SyncObjConf(journalFile="journal", fullDumpFile="dump", autoTick=False, **sizes)
         super().__init__(f"{name}:{PORT}", [f"{other}:{PORT}" for other in names if other != name], settings)
         self.values: dict[int, int] = {}
 

@@ -42,10 +42,9 @@ func (s snapshot) Persist(sink raft.SnapshotSink) error {
 type server struct{ *raft.Raft }
 
 func serve(ip string, ips []string) {
-	settings := raft.DefaultConfig()
-	settings.LocalID, settings.LogLevel = raft.ServerID(ip), "INFO"
+	settings := newSettings(ip)
 	must(0, os.MkdirAll("wal", 0o700))
-	store := must(wal.Open("wal"))
+	store := must(wal.Open("wal", wal.WithSegmentSize(size("SEGMENT_BYTES"))))
 	snapshots := must(raft.NewFileSnapshotStore(".", 2, os.Stderr))
 	transport := must(raft.NewTCPTransport(ip+raftPort, nil, 3, timeout, os.Stderr))
 	if !must(raft.HasExistingState(store, store, snapshots)) {
