@@ -143,8 +143,8 @@ impl WriteOutages {
         let name = excerpt(node.as_str(), 80);
         let sentence = format!(
             "The nodes no longer serve writes without {name}, as they did before any fault. No \
-             write succeeded from {:.3} s to {:.3} s, while only {name} was cut off, although the \
-             nodes had first had {} s without any fault.",
+             write succeeded from {:.3} s to {:.3} s, while only {name} was cut off. Before that, \
+             no fault had been active for at least {} s.",
             seconds(outage.start),
             seconds(outage.end),
             outage.min_length.as_secs(),
