@@ -63,6 +63,8 @@ pub(super) struct Observations {
     pub(super) notes: Vec<Note>,
     pub(super) model_limits: Vec<ModelLimit>,
     pub(super) traffic: Traffic,
+    /// Whether `seq-kv` has returned a stale value.
+    pub(super) has_stale_reads: bool,
     /// Whether the network also carried TCP and UDP.
     pub(super) has_sockets: bool,
     /// The totals of that traffic, as entries of the results.
@@ -178,6 +180,9 @@ impl Analysis {
 
     /// Records how the run ended. Without this call, the run counts as complete.
     pub(super) fn end_with(&mut self, ending: &Ending, observations: Observations) {
+        if observations.has_stale_reads {
+            self.push(Input::StaleReads);
+        }
         self.run.ending = ending.clone();
         self.run.observations = observations;
         if let Location::Thread(thread) = &mut self.location {

@@ -2,6 +2,7 @@
 
 use glomers_check::{Finding, FindingKind, Mode, Validity, Value};
 use glomers_node::Time;
+use glomers_world::internal::has_stale_reads;
 use glomers_world::journal::Record;
 use glomers_world::{JournalError, LinkDelay, ModelLimit, NetworkStatistics, Properties};
 
@@ -107,6 +108,7 @@ impl Conclusion {
             notes: world.notes().to_vec(),
             model_limits: model_limits.clone(),
             traffic: world.traffic(),
+            has_stale_reads: has_stale_reads(&world),
             has_sockets: world.has_tcp(),
             socket_totals: tcp.into_iter().chain(udp).collect(),
             // The limits apply to complete runs.

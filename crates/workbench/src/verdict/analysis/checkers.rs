@@ -41,6 +41,8 @@ pub(super) enum Input {
     Fault { at: Time, has_begun: bool },
     /// The final operations begin.
     FinalPhase,
+    /// `seq-kv` has returned a stale value at some time in the run.
+    StaleReads,
 }
 
 /// The results that follow from the operations alone.
@@ -142,6 +144,9 @@ impl Checkers {
                 self.observers.phase.observe_fault(*at, *has_begun);
             }
             Input::FinalPhase => self.observers.phase.is_final = true,
+            Input::StaleReads => {
+                self.challenge.iter_mut().for_each(ChallengeChecks::observe_stale_reads);
+            }
         }
     }
 
