@@ -252,7 +252,7 @@ impl PlanArguments {
         let is_virtual =
             ["virtual", "cluster", "simulate-tcp"].iter().any(|name| sources.has(name));
         if HAS_PROCESSES && obeys(sources, "virtual") && !is_virtual {
-            sources.warn_unused(&["message-limit", "cpu-limit", "date"], "without --virtual");
+            sources.warn_unused(&["cpu-limit", "date"], "without --virtual");
         }
         if self.node_count.is_some() {
             sources.warn_unused(&["node", "nodes", "nodes-file"], "with --node-count");
