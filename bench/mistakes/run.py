@@ -5,10 +5,16 @@ Each TOML file in this folder has one table per mistake. Its `edits` replace tex
 main source file. A file's top-level `edits` apply to all of its mistakes. C++ has no starter, so
 its mistakes edit `node.cpp` from this folder.
 
-`naive.toml` has the same form, but lists correct designs. The exit status is 1 unless they pass.
+A mistake's `causes` are the values of `trail.cause-kind` in results.json that are true of it. Its
+`conditions` are those that it may need, as in "fails with late replies". Derive both from the
+mistake's code, not from its report. A report may state no cause.
+
+`naive.toml` lists correct designs. The exit status is 1 if one of them does not pass, or if a
+report states a cause or a condition that its mistake does not list.
 """
 
 import argparse
+import json
 import os
 import re
 import shutil
@@ -19,11 +25,14 @@ import tempfile
 import tomllib
 from collections import Counter
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 FAILURES = ("official", "search")
 OUTCOMES = (*FAILURES, "passed", "unknown")
+SEARCH_FAILURE = re.compile(
+    r"^Challenge .* fails (?:with (?P<conditions>.+)|its search: .*)\.$", re.MULTILINE
+)
 
 
 @dataclass
@@ -51,12 +60,22 @@ class Variant:
     language: str
     description: str
     edits: list[dict[str, str]]
+    causes: list[str] = field(default_factory=list)
+    conditions: list[str] = field(default_factory=list)
 
 
 @dataclass
 class Result:
     outcome: str
     cpu_seconds: float
+    cause: str | None = None
+    # The cause and the conditions that the report states, but the mistake does not list.
+    mismatches: list[str] = field(default_factory=list)
+
+    def __str__(self) -> str:
+        cause = f": {self.cause}" if self.cause else ""
+        mismatches = f" (WRONG: {', '.join(self.mismatches)})" if self.mismatches else ""
+        return self.outcome + cause + mismatches
 
 
 def load() -> Iterator[Variant]:
@@ -99,15 +118,30 @@ def build(glomers: str, variant: Variant, project: Path) -> None:
     require(*(word.replace("{}", source.name) for word in language.build))
 
 
-def judge(glomers: str, challenge: str, project: Path, seed: int) -> Result:
+def judge(glomers: str, variant: Variant, project: Path, seed: int) -> Result:
     # A challenge begins with the last failure in its store, so each seed gets a new one.
-    options = ["--virtual", "--seed", str(seed), "--store", f"store/seed-{seed}"]
+    store = f"store/seed-{seed}"
+    options = ["--virtual", "--seed", str(seed), "--store", store]
     start = cpu_seconds()
-    result = execute(project, glomers, "challenge", challenge, *options)
-    (project / f"seed-{seed}.txt").write_text(result.stdout)
-    is_of_search = re.search(r"^Challenge .* fails with ", result.stdout, re.MULTILINE)
-    outcomes = {0: "passed", 1: "search" if is_of_search else "official"}
-    return Result(outcomes.get(result.returncode, "unknown"), cpu_seconds() - start)
+    process = execute(project, glomers, "challenge", variant.challenge, *options)
+    seconds = cpu_seconds() - start
+    (project / f"seed-{seed}.txt").write_text(process.stdout)
+    if process.returncode != 1:
+        return Result("passed" if process.returncode == 0 else "unknown", seconds)
+
+    cause = stated_cause(project / store / "latest")
+    mismatches = [cause] if cause and cause not in variant.causes else []
+    search = SEARCH_FAILURE.search(process.stdout)
+    if search and search["conditions"]:
+        conditions = search["conditions"].split(" and ")
+        mismatches += [it for it in conditions if it not in variant.conditions]
+    return Result("search" if search else "official", seconds, cause, mismatches)
+
+
+def stated_cause(run: Path) -> str | None:
+    results = json.loads((run / "results.json").read_text())
+    cause: str | None = results.get("trail", {}).get("cause-kind")
+    return cause
 
 
 def cpu_seconds() -> float:
@@ -128,9 +162,9 @@ def measure(
     row(*["---"] * (len(seeds) + 1), "--:")
     rows = []
     for variant in variants:
-        results = [judge(glomers, variant.challenge, root / variant.name, seed) for seed in seeds]
+        results = [judge(glomers, variant, root / variant.name, seed) for seed in seeds]
         mean = statistics.mean(result.cpu_seconds for result in results)
-        row(variant.name, *(result.outcome for result in results), f"{mean:.1f}")
+        row(variant.name, *map(str, results), f"{mean:.1f}")
         rows.append(results)
     print()
     return rows
@@ -142,20 +176,35 @@ def summarize_mistakes(rows: list[list[Result]], seeds: list[int]) -> None:
         print(f"- Seed {seed}:", ", ".join(f"{counts[outcome]} {outcome}" for outcome in OUTCOMES))
     caught = sum(all(result.outcome in FAILURES for result in results) for results in rows)
     print(f"\n{caught} of {len(rows)} mistakes fail their challenge with every seed.")
-    if times := [it.cpu_seconds for results in rows for it in results if it.outcome in FAILURES]:
-        print(f"The median CPU time to a failure is {statistics.median(times):.1f} s.")
+    if failures := [it for results in rows for it in results if it.outcome in FAILURES]:
+        summarize_failures(failures)
     print()
 
 
-def report(glomers: str, variants: list[Variant], root: Path, seeds: list[int]) -> None:
+def summarize_failures(failures: list[Result]) -> None:
+    median = statistics.median(failure.cpu_seconds for failure in failures)
+    print(f"The median CPU time to a failure is {median:.1f} s.")
+    wrong = sum(bool(failure.mismatches) for failure in failures)
+    true = sum(failure.cause is not None and not failure.mismatches for failure in failures)
+    print(
+        f"Of {len(failures)} failures, {true} state the true cause, {len(failures) - true - wrong} "
+        f"state none, and {wrong} state another cause or condition."
+    )
+
+
+def report(glomers: str, variants: list[Variant], root: Path, seeds: list[int]) -> bool:
+    """Returns whether all reports are true, and all naive solutions pass."""
+    has_mismatch = has_false_alarm = False
     if mistakes := [variant for variant in variants if not variant.is_correct]:
-        summarize_mistakes(measure(glomers, mistakes, root, seeds), seeds)
+        rows = measure(glomers, mistakes, root, seeds)
+        summarize_mistakes(rows, seeds)
+        has_mismatch = any(result.mismatches for results in rows for result in results)
     if solutions := [variant for variant in variants if variant.is_correct]:
         rows = measure(glomers, solutions, root, seeds)
         passed = sum(all(result.outcome == "passed" for result in results) for results in rows)
         print(f"{passed} of {len(rows)} naive solutions pass their challenge with every seed.")
-        if passed < len(rows):
-            sys.exit(1)
+        has_false_alarm = passed < len(rows)
+    return not (has_mismatch or has_false_alarm)
 
 
 def integers(text: str) -> list[int]:
@@ -184,8 +233,10 @@ def main() -> None:
             build(glomers, variant, root / variant.name)
             if args.build_only:
                 print(f"{variant.name}: {variant.description}", flush=True)
-        if not args.build_only:
-            report(glomers, variants, root, args.seeds)
+        if args.build_only:
+            return
+        is_success = report(glomers, variants, root, args.seeds)
+    sys.exit(0 if is_success else 1)
 
 
 if __name__ == "__main__":
