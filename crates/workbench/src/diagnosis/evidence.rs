@@ -4,13 +4,15 @@ use std::ops::Range;
 
 use glomers_check::Text;
 use glomers_protocol::NodeId;
+use serde::Serialize;
 
 use super::recording::Transfer;
 use super::step::Step;
 use super::values::ClientValue;
 
 /// The kind of a piece of evidence. Unlike its sentence, it is meant to be compared.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum EvidenceKind {
     /// A handler is missing, or crashes.

@@ -380,6 +380,10 @@ impl Trail {
                 value.insert(key, text.to_value());
             }
         }
+        let kind = serde_json::to_value(self.cause_kind()).unwrap_or_default();
+        if let Some(kind) = kind.as_str() {
+            value.insert("cause-kind", kind);
+        }
         value
     }
 
