@@ -107,6 +107,11 @@ pub fn work(run: &crate::verdict::Conclusion) -> u64 {
     run.facts.account.work
 }
 
+/// Whether a thread of some node has taken over from another, since the first operation.
+pub fn has_thread_switches(run: &crate::verdict::Conclusion) -> bool {
+    run.facts.account.thread_switches > 0
+}
+
 /// A job on either clock.
 pub fn job_on_clock(
     plan: &crate::run::CheckedPlan,

@@ -3,6 +3,8 @@
 //   polls     a thread wakes up 10,000 times per second
 //   forgets   a broadcast is acknowledged, but not stored
 //   warms-up  broadcasts are refused for the first three seconds
+//   serial    the main thread serves all requests
+//   sleeps    the same, and another thread wakes up every four seconds
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -41,19 +43,25 @@ static void *serve(void *line) {
     return NULL;
 }
 
-static void *poll_forever(void *unused) {
-    for (;;) usleep(100);
-    return unused;
+static void *wake_forever(void *period_us) {
+    for (;;) usleep((long)period_us);
+    return NULL;
 }
 
 int main(int count, char **arguments) {
     pthread_t thread;
     char line[4096];
-    deadlocks = !strcmp(arguments[count - 1], "deadlock");
-    forgets = !strcmp(arguments[count - 1], "forgets");
-    if (!strcmp(arguments[count - 1], "warms-up")) ready_at = time(NULL) + 3;
-    if (!strcmp(arguments[count - 1], "polls")) pthread_create(&thread, NULL, poll_forever, NULL);
+    const char *mode = arguments[count - 1];
+    deadlocks = !strcmp(mode, "deadlock");
+    forgets = !strcmp(mode, "forgets");
+    if (!strcmp(mode, "warms-up")) ready_at = time(NULL) + 3;
+    if (!strcmp(mode, "polls")) pthread_create(&thread, NULL, wake_forever, (void *)100);
+    if (!strcmp(mode, "sleeps")) pthread_create(&thread, NULL, wake_forever, (void *)4000000);
     while (fgets(line, sizeof line, stdin)) {
+        if (!strcmp(mode, "serial") || !strcmp(mode, "sleeps")) {
+            serve(strdup(line));
+            continue;
+        }
         pthread_create(&thread, NULL, serve, strdup(line));
         pthread_detach(thread);
     }

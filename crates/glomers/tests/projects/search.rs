@@ -184,6 +184,17 @@ fn a_slow_node_passes_and_its_inconclusive_runs_are_listed() {
 
 #[test]
 #[ignore = "takes long"]
+fn a_node_gets_stalls_even_if_its_second_thread_rarely_runs() {
+    let Some(sandbox) = waiting_node() else { return };
+    for (mode, has_stalls) in [("serial", false), ("sleeps", true)] {
+        let ended = sandbox.glomers(format!("challenge 3a ./node --virtual --seed 1 -- {mode}"));
+        let words = Vec::from_iter(ended.expect_code(0).stdout.split_whitespace()).join(" ");
+        assert_eq!(words.contains("8 runs with stalled threads"), has_stalls, "{words}");
+    }
+}
+
+#[test]
+#[ignore = "takes long"]
 fn a_node_that_polls_gets_only_a_part_of_the_search_and_is_told_so() {
     let Some(sandbox) = waiting_node() else { return };
     let challenge = |mode| sandbox.glomers(format!("challenge 3a ./node --virtual -- {mode}"));

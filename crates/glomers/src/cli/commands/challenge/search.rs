@@ -5,7 +5,7 @@ use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};
 
 use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::internal::Backlog;
+use glomers_workbench::internal::{Backlog, has_thread_switches};
 use glomers_workbench::search::sweep::{SeedResult, Verdict};
 use serde::{Deserialize, Serialize};
 
@@ -15,6 +15,7 @@ use super::step::{Stop, has_violation, read_json, write_json};
 use super::summary::{Fate, Summary};
 use crate::cli::error::CliError;
 use crate::cli::terminal::search::SearchProgress;
+use crate::course::challenges::SweepKind;
 use crate::execution::seeds::UnstoredRun;
 use crate::execution::{Report, seeds};
 
@@ -68,6 +69,8 @@ struct Progress {
     cost: f64,
     /// Whether a single seed has exceeded the stage's allowance.
     is_abandoned: bool,
+    /// Whether the stage stalls threads, and only one thread ran in its first seed.
+    lacks_threads: bool,
 }
 
 impl<'a> Search<'a> {
@@ -85,7 +88,7 @@ impl<'a> Search<'a> {
         }
 
         let max_work = self.budget.work_until(END_OF_SEARCH);
-        let see = |_: &SeedResult, _| ControlFlow::Continue(());
+        let see = |_: &SeedResult, _: &UnstoredRun| ControlFlow::Continue(());
         match self.budget.exempt(|| sweep(stage, seed..seed + 1, max_work, see))? {
             SweepEnd::Violation(run) => Err(stage.explain(*run, &mut self.budget)),
             SweepEnd::NoViolation | SweepEnd::OverBudget => Ok(()),
@@ -102,8 +105,9 @@ impl<'a> Search<'a> {
         for index in 0..self.stages.len() {
             let stage = self.stages[index].0;
             self.advance(index, stage.seed_count())?;
-            if stage.applies()? {
-                let skipped = stage.seed_count() - self.stages[index].1.seeds;
+            let progress = self.stages[index].1;
+            if !progress.lacks_threads {
+                let skipped = stage.seed_count() - progress.seeds;
                 self.summary.add(Fate::OverBudget, stage.sweep.kind, skipped);
             }
         }
@@ -136,7 +140,7 @@ impl<'a> Search<'a> {
 impl Progress {
     /// What the remaining seeds will cost. `None` before the first one.
     fn need(self, stage: &Stage) -> Option<f64> {
-        if self.is_abandoned || stage.is_known_not_to_apply() {
+        if self.is_abandoned || self.lacks_threads {
             return Some(0.0);
         }
         (self.seeds > 0).then(|| self.mean_cost() * (stage.seed_count() - self.seeds) as f64)
@@ -156,7 +160,7 @@ impl Progress {
         summary: &mut Summary,
     ) -> Result<SweepEnd, CliError> {
         let is_affordable = budget.spent() + self.mean_cost() < end;
-        if self.seeds >= count || self.is_abandoned || !is_affordable || !stage.applies()? {
+        if self.seeds >= count || self.is_abandoned || self.lacks_threads || !is_affordable {
             return Ok(SweepEnd::NoViolation);
         }
 
@@ -164,9 +168,15 @@ impl Progress {
         let total = Some(stage.seed_count());
         let mut bar = SearchProgress::new(kind.phrase(), "seed", total, stage.is_quiet);
         let (max_work, mut spent) = (budget.work_until(end), budget.spent());
-        let ended = sweep(stage, first + self.seeds..first + count, max_work, |result, work| {
+        let ended = sweep(stage, first + self.seeds..first + count, max_work, |result, run| {
+            budget.charge(run.work());
+            let is_first_with_stalls = kind == SweepKind::Stalls && self.seeds == 0;
+            if is_first_with_stalls && !has_thread_switches(run.conclusion()) {
+                self.lacks_threads = true;
+                return ControlFlow::Break(());
+            }
+
             summary.add_run(fate(result), kind, &result.sentence);
-            budget.charge(work);
             let before = std::mem::replace(&mut spent, budget.spent());
             self.cost += spent - before;
             self.seeds += 1;
@@ -191,12 +201,12 @@ enum SweepEnd {
     OverBudget,
 }
 
-/// Runs seeds of a stage until one has a violation. `see` gets the others, with their work.
+/// Runs seeds of a stage until one has a violation. `see` gets the others.
 fn sweep(
     stage: &Stage,
     seeds: Range<u64>,
     max_work: u64,
-    mut see: impl FnMut(&SeedResult, u64) -> ControlFlow<()>,
+    mut see: impl FnMut(&SeedResult, &UnstoredRun) -> ControlFlow<()>,
 ) -> Result<SweepEnd, CliError> {
     let campaign = stage.campaign(stage.probe()?.clone(), Some(max_work))?;
     let (executor, backlog) = (stage.executor(), Backlog::default());
@@ -207,7 +217,7 @@ fn sweep(
             end = SweepEnd::Violation(Box::new(run));
             return ControlFlow::Break(());
         }
-        see(&result, run.work())
+        see(&result, &run)
     };
 
     let program = &stage.settings.program;

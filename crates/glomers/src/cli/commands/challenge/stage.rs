@@ -17,7 +17,7 @@ use crate::cli::args::limits;
 use crate::cli::error::CliError;
 use crate::cli::settings::Settings;
 use crate::cli::terminal::{output, verdict};
-use crate::course::challenges::{Sweep, SweepKind};
+use crate::course::challenges::Sweep;
 use crate::execution::seeds::UnstoredRun;
 
 /// A sweep of a search, with the options of this command.
@@ -52,14 +52,6 @@ impl Stage {
             Err(ProbeError::Execute(error)) => return Err(error),
         };
         Ok(self.subject.get_or_init(|| subject))
-    }
-
-    pub(super) fn applies(&self) -> Result<bool, ExecuteError> {
-        Ok(self.sweep.kind != SweepKind::Stalls || self.probe()?.has_threads)
-    }
-
-    pub(super) fn is_known_not_to_apply(&self) -> bool {
-        self.subject.get().is_some() && matches!(self.applies(), Ok(false))
     }
 
     /// The seeds that `glomers sweep` runs with the same options.
