@@ -190,7 +190,7 @@ fn stored_results_keep_the_cause_the_hint_and_the_key_steps() {
     let trail = script.explain(&finding);
     let stored = Trail::from_value(&trail.to_value()).expect("it is a trail");
     assert!(trail.cause().is_some() && trail.hint().is_some());
-    assert_eq!(trail.to_value().get("cause-kind"), Some(&"dropped".into()));
+    assert_eq!(trail.to_value().get("cause-kind"), Some(&"unreachable".into()));
     assert_eq!((stored.cause(), stored.hint()), (trail.cause(), trail.hint()));
     assert_eq!(stored.key_steps(6), trail.key_steps(6));
     let summaries: Vec<String> =

@@ -8,6 +8,7 @@ use std::cmp::Reverse;
 use glomers_check::internal::CompactSort;
 use glomers_check::{FindingKind, Text, text};
 use rustc_hash::FxHashSet;
+use serde_json::Value as Json;
 
 use super::overwrite::Overwrite;
 use super::services::{has_wrong_sum, is_update};
@@ -44,7 +45,8 @@ pub(super) fn blind_write(case: &Case<'_>) -> Option<Evidence> {
     Some(Evidence { hint, ..evidence }.steps(overwrite.steps(case.run)))
 }
 
-/// A counter depends on all adds, so any overwrite of its data explains a wrong sum.
+/// A counter depends on all adds, so an overwrite of its data explains a wrong sum. That is not so
+/// if the writer's changes total its adds in the end.
 fn lost_add<'a>(case: &'a Case<'_>, ledger: &Ledger<'_>) -> Option<Overwrite<'a>> {
     if !has_wrong_sum(case) {
         return None;
@@ -52,9 +54,13 @@ fn lost_add<'a>(case: &'a Case<'_>, ledger: &Ledger<'_>) -> Option<Overwrite<'a>
     let accesses = case.store().accesses.iter().take_while(|it| it.reply.sequence() < ledger.end);
     let mut overwrites =
         accesses.filter(|it| it.is_ordered()).filter_map(|write| Overwrite::new(case, write));
-    // An initial zero is no loss, and a string may be a lock.
+    let is_balanced =
+        |node| case.store().sum(Some(node), ledger.end) == Some(ledger.sum(Some(node)));
+    let unbalanced = Vec::from_iter(case.run.nodes.iter().filter(|node| !is_balanced(node)));
     overwrites.find(|found| {
-        found.replaced.value().is_some_and(|old| old != 0 && !old.is_string() && !old.is_boolean())
+        // An initial zero is no loss, and a string may be a lock.
+        let is_data = |old: Json| old != 0 && !old.is_string() && !old.is_boolean();
+        unbalanced.contains(&found.write.node()) && found.replaced.value().is_some_and(is_data)
     })
 }
 

@@ -55,8 +55,11 @@ fn describe(case: &Case<'_>) -> Option<Evidence> {
         return Some(evidence);
     }
     let times = count(stalls.len() as u64, "time");
-    let sentence =
-        text!("Threads stalled {times}. `glomers shrink` finds out whether that matters.");
+    let sentence = if case.question.is_shrunk {
+        text!("Threads stalled {times}.")
+    } else {
+        text!("Threads stalled {times}. `glomers shrink` finds out whether that matters.")
+    };
     Some(Evidence::fact(EvidenceKind::Disruption, sentence))
 }
 

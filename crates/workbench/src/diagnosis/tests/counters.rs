@@ -55,6 +55,18 @@ fn a_write_is_blind_only_if_its_node_missed_the_old_value() {
 }
 
 #[test]
+fn an_overwrite_that_its_writer_makes_up_for_is_not_the_cause() {
+    let mut script = Script::new();
+    add(&mut script, "n0", 5, |script| script.write_sum("n0", "lin-kv", 5));
+    add(&mut script, "n1", 7, |script| {
+        script.write_sum("n1", "lin-kv", 7);
+        script.write_sum("n1", "lin-kv", 12);
+    });
+    add(&mut script, "n0", 3, |_| {});
+    assert_eq!(cause_of_read(script, "n2", 12), Some(EvidenceKind::UnbalancedWrites));
+}
+
+#[test]
 fn a_sum_that_is_reset_at_a_restart_was_not_only_in_memory() {
     let mut script = Script::new();
     add(&mut script, "n0", 5, |script| script.write_sum("n0", "lin-kv", 5));
