@@ -71,17 +71,18 @@ impl MessageStorm {
     /// What to look for, and how to raise the limit.
     pub fn hint(&self) -> &'static str {
         "look for a node that forwards values it has already seen, replies to a reply, or retries \
-         without a delay. If this traffic is intended, raise --message-limit."
+         without a delay. The limit is set by --message-limit."
     }
 }
 
 impl fmt::Display for MessageStorm {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Traffic { types, senders, .. } = &self.traffic;
+        let Traffic { types, senders, to_services } = &self.traffic;
+        let verb = if *to_services > 0 { "sent or received" } else { "sent" };
         let types = types.iter().map(|(name, count)| format!("{} `{name}`", grouped(*count)));
         write!(
             formatter,
-            "A message storm stopped the run: {} sent {} messages within one second ({})",
+            "A message storm stopped the run: {} {verb} {} messages within one second ({})",
             list(senders.iter().map(|(node, _)| node), 5),
             grouped(self.message_count),
             list(types, 3),

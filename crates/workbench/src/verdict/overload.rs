@@ -84,5 +84,6 @@ pub(super) fn warning(traffic: &Traffic, sent: u64, operations: u64) -> Option<W
 fn describe(traffic: &Traffic, sent: u64) -> String {
     let senders = listed(traffic.senders.iter().map(|(node, _)| node));
     let types = traffic.types.iter().map(|(name, count)| format!("{} `{name}`", grouped(*count)));
-    format!("{senders} sent {} ({})", count(sent, "message"), list(types, 3))
+    let verb = if traffic.to_services > 0 { "sent or received" } else { "sent" };
+    format!("{senders} {verb} {} ({})", count(sent, "message"), list(types, 3))
 }

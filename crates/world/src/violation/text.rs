@@ -28,8 +28,7 @@ impl ProtocolViolation {
                  `process.stdout.write` add no newline."
             }
             ViolationKind::CpuLimit { .. } => {
-                "look for an endless loop or busy waiting. If this work is intended, raise \
-                 --cpu-limit."
+                "look for an endless loop or busy waiting. The limit is set by --cpu-limit."
             }
             ViolationKind::Spinning { .. } => "look for an endless loop in that thread.",
             _ => return None,
@@ -171,7 +170,7 @@ fn hint_for_line(line: &str, reason: &str) -> &'static str {
     } else if reason.contains("EOF while parsing an object") {
         "print each message on a single line, without indentation."
     } else if line.starts_with("{\"") && reason.contains("trailing characters") {
-        "print a newline after each message."
+        "print a newline after each message. With threads, print both under one lock."
     } else {
         "stdout is only for messages, one per line; log to stderr."
     }

@@ -133,9 +133,9 @@ impl Commits {
         let (listing, commit) = stale.next()?;
 
         let sentence = format!(
-            "`seq-kv` returned stale values, and the nodes listed {}. {} acknowledged offset {} \
-             for key {}, but {}'s later `{LIST_COMMITS}` returned {}. That is allowed, but a \
-             client may then process messages twice.",
+            "The nodes listed {}. {} acknowledged offset {} for key {}, but {}'s later \
+             `{LIST_COMMITS}` returned {}. That is allowed, but a client may then process \
+             messages twice.",
             count(1 + stale.count() as u64, "stale committed offset"),
             commit.node,
             commit.offset,

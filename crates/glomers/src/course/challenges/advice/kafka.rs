@@ -39,7 +39,7 @@ No two messages of a key may have the same offset, and no acknowledged message m
 each other, or to `lin-kv`, a linearizable key-value store: see `glomers explain lin-kv`.
 
 Committed offsets may also be kept in `seq-kv`, whose reads can be stale. A stale offset only makes a client process messages
-twice, so it gets a warning. A lost commit fails the challenge.
+twice, so it is allowed. With `seq-kv`, it gets a warning. A lost commit fails the challenge.
 
 The test sends 1,000 requests per second for 20 seconds. At the end, each node must return every acknowledged message
 and the committed offsets. By then, `seq-kv` no longer returns stale values.",
