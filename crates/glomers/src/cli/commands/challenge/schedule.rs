@@ -307,7 +307,7 @@ impl<'a> Schedule<'a> {
             }
             match (real.step, outcome?) {
                 (Step::Official(index), Outcome::Stored(report)) => {
-                    self.add_official(index, *report)?
+                    self.add_official(index, *report)?;
                 }
                 (step, Outcome::Unstored(run)) if has_violation(run.conclusion()) => {
                     let plan = run.plan().clone();

@@ -3,7 +3,7 @@
 use toml::de::{DeTable, DeValue};
 
 use super::{Reader, integer};
-use crate::plan::cluster_file::definition::Definition;
+use crate::plan::cluster_file::definition::{Definition, Settings};
 use crate::plan::cluster_file::template::{escape_placeholders, placeholder_name_problem};
 use crate::plan::cluster_file::varied::{Rolling, VariedSetting};
 use crate::plan::document::{Item, Key, Mistake, entries};
@@ -124,7 +124,7 @@ impl Reader<'_> {
             let settings = role.servers.iter().flat_map(|server| [&server.first, &server.others]);
             let is_in_file =
                 settings.clone().flat_map(|it| it.files.values()).any(|it| it.uses(name));
-            let is_in_start = settings.flat_map(|it| it.of_start()).any(|it| it.uses(name));
+            let is_in_start = settings.flat_map(Settings::of_start).any(|it| it.uses(name));
 
             let problem = if definition.clients().is_none() {
                 "`vary` needs a table [client], because a sweep compares the runs of a [test] \

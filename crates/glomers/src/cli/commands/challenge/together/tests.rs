@@ -54,6 +54,7 @@ impl Run for Scripted<'_> {
         self.has_targets
     }
 
+    #[expect(clippy::disallowed_methods, reason = "it stands for a run in real time")]
     fn execute(&self, cancel: &Cancel, is_suspect: &AtomicBool) -> End {
         let Machine { running, starts, .. } = self.machine;
         is_suspect.store(self.is_suspect, Ordering::SeqCst);
