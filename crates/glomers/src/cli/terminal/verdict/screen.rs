@@ -49,7 +49,15 @@ pub(super) fn explanation(
     // The findings after the headline begin with the part of it that the sentence omits.
     let is_details = |finding: &&Finding| finding.remark == Some(RemarkKind::Details);
     let details = conclusion.findings.iter().find(is_details).map(|finding| &finding.sentence);
-    let notes = notes(report);
+    let mut notes = notes(report);
+    // A thread that has died may be why requests went unanswered, so its note always has room.
+    let mut trace_rows = 0;
+    if let Some(trace) = stack_trace(report).filter(|_| !timeouts.is_empty()) {
+        notes.retain(|(_, sentence)| *sentence != trace);
+        notes.insert(0, ("note: ", trace));
+        trace_rows = (MIN_NOTE_ROWS + 2).min(screen.rows);
+    }
+    screen.rows -= trace_rows;
     // The proof and its faults come before any explanation, and the steps of a cause before advice.
     let has_cause = trail.is_some_and(|trail| trail.cause().is_some());
     let essential = essential_count(trail);
@@ -71,7 +79,7 @@ pub(super) fn explanation(
         rows @ 1.. if has_test(report) => story_rows.max(rows + 1),
         _ => story_rows,
     };
-    let note_rows = if notes.is_empty() { 0 } else { 2 };
+    let note_rows = if notes.is_empty() || trace_rows > 0 { 0 } else { 2 };
     let quote = |screen: &mut Screen| screen.excerpt(details, &conclusion.sentence);
     // A stall shows one side of a race, and the line of the crash shows the other.
     let is_crash_first = trail.and_then(Trail::cause_kind) == Some(EvidenceKind::Disruption)
@@ -100,6 +108,7 @@ pub(super) fn explanation(
     if has_cause && !is_crash_first {
         excerpt = screen.keeping(note_rows, quote);
     }
+    screen.rows += trace_rows;
     let notes = screen.section(|screen| screen.notes(&notes));
     sections([headline + &excerpt + &timeouts, cause, steps, hint, notes])
 }
@@ -118,6 +127,12 @@ pub(crate) fn events(report: &Report, rows: usize, columns: Option<usize>) -> St
 /// The rows that [`events`] needs for the central steps of a run and their source code.
 pub(crate) fn central_height(report: &Report) -> usize {
     report.conclusion.trail.as_ref().map_or(0, steps::central_height)
+}
+
+/// An error of several lines that a node has logged without exiting.
+fn stack_trace(report: &Report) -> Option<&str> {
+    let log = report.conclusion.findings.iter().find(|it| it.remark == Some(RemarkKind::Log))?;
+    Some(log.sentence.as_str()).filter(|sentence| sentence.contains('\n'))
 }
 
 /// Whether the run executed a test program. Its steps are all that explains its failure.
