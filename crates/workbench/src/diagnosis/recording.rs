@@ -62,6 +62,8 @@ pub(super) struct Transfer {
     /// A duplicated message has several.
     pub(super) deliveries: Vec<Position>,
     dropped: Option<(Position, DropReason)>,
+    /// Whether the rest of the journal was not read, so that the message may have arrived later.
+    pub(super) is_cut_off: bool,
     /// The index of the request that it answers.
     request: Option<usize>,
     /// The index of its first reply.

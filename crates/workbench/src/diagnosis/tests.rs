@@ -220,6 +220,19 @@ fn a_journal_beyond_the_budget_has_steps_but_no_cause() {
 }
 
 #[test]
+fn a_message_at_the_end_of_a_truncated_analysis_is_not_called_in_flight() {
+    let mut script = Script::new();
+    let body = json!({"type": "gossip"});
+    let sent = Vec::from_iter((0..100).map(|_| script.send("n0", "n1", &body)));
+    sent.into_iter().for_each(|message| script.deliver(message));
+    let question = Question::of_finding(&Finding::of("endless-exchange", "", []));
+    let run = Recording::read_within(&mut script.records.into_iter(), &question, 5_000);
+    let case = Case::new(&run, &question);
+    let trail = Trail::new(case.subject(), detectors::run(&case), Story::new(&case)).to_string();
+    assert!(trail.contains("n0 → n1") && !trail.contains("in flight"), "{trail}");
+}
+
+#[test]
 fn a_flood_is_described_by_its_types_and_senders() {
     let mut script = Script::new();
     script.call("n0", json!({"type": "echo", "echo": "a"}), json!({"echo": "a"}));

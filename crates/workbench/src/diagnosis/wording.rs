@@ -104,6 +104,7 @@ pub(super) fn error(reply: &Transfer) -> String {
 pub(super) fn fate(message: &Transfer) -> String {
     let dest = escape(message.dest.as_str());
     match message.loss().map(|(_, reason)| reason) {
+        None if message.is_cut_off => "not analyzed further".to_owned(),
         None => "still in flight".to_owned(),
         Some(DropReason::Partition) => "dropped by the partition".to_owned(),
         Some(DropReason::Loss) => "dropped by the network".to_owned(),

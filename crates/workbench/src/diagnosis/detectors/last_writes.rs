@@ -7,8 +7,8 @@ use std::cmp::Reverse;
 
 use glomers_check::internal::CompactSort;
 use glomers_check::{FindingKind, Text, text};
+use glomers_protocol::NodeId;
 use rustc_hash::FxHashSet;
-use serde_json::Value as Json;
 
 use super::overwrite::Overwrite;
 use super::services::{has_wrong_sum, is_update};
@@ -45,23 +45,25 @@ pub(super) fn blind_write(case: &Case<'_>) -> Option<Evidence> {
     Some(Evidence { hint, ..evidence }.steps(overwrite.steps(case.run)))
 }
 
-/// A counter depends on all adds, so an overwrite of its data explains a wrong sum. That is not so
-/// if the writer's changes total its adds in the end.
+/// A counter depends on all adds, so an overwrite of its data explains a wrong sum.
 fn lost_add<'a>(case: &'a Case<'_>, ledger: &Ledger<'_>) -> Option<Overwrite<'a>> {
     if !has_wrong_sum(case) {
         return None;
     }
     let accesses = case.store().accesses.iter().take_while(|it| it.reply.sequence() < ledger.end);
-    let mut overwrites =
-        accesses.filter(|it| it.is_ordered()).filter_map(|write| Overwrite::new(case, write));
+    let suspects = unbalanced_nodes(case, ledger);
+    let writes = accesses.filter(|it| it.is_ordered() && suspects.contains(&it.node()));
+    // An initial zero is no loss, and a string may be a lock.
+    writes.filter_map(|write| Overwrite::new(case, write)).find(|found| {
+        found.replaced.value().is_some_and(|old| old != 0 && !old.is_string() && !old.is_boolean())
+    })
+}
+
+/// The nodes whose changes may not total their adds. The others have made up for any overwrite.
+fn unbalanced_nodes<'a>(case: &Case<'a>, ledger: &Ledger<'_>) -> Vec<&'a NodeId> {
     let is_balanced =
         |node| case.store().sum(Some(node), ledger.end) == Some(ledger.sum(Some(node)));
-    let unbalanced = Vec::from_iter(case.run.nodes.iter().filter(|node| !is_balanced(node)));
-    overwrites.find(|found| {
-        // An initial zero is no loss, and a string may be a lock.
-        let is_data = |old: Json| old != 0 && !old.is_string() && !old.is_boolean();
-        unbalanced.contains(&found.write.node()) && found.replaced.value().is_some_and(is_data)
-    })
+    case.run.nodes.iter().filter(|node| !is_balanced(node)).collect()
 }
 
 fn lost_update<'a>(case: &'a Case<'_>) -> Option<Overwrite<'a>> {
@@ -99,12 +101,29 @@ pub(super) fn describe(case: &Case<'_>) -> Option<Evidence> {
     });
     let Some(&first) = reads.first() else { return local_reply(case) };
 
+    let is_cause = is_stale_cause(case, first, cited(&first));
+    let is_of_other_key = !is_cause && !may_hold_key(case, first.access);
+    let own_change = changes.iter().rfind(|change| names_key(case, change.access));
+    if is_of_other_key && let Some(change) = own_change {
+        return Some(unread_change(case, first.request, change.access));
+    }
+
     let mut evidence = match store.missed_by(first.access) {
-        Some(latest) => {
-            stale_read(case, first, latest).only_if(is_stale_cause(case, first, cited(&first)))
-        }
+        Some(latest) => stale_read(case, first, latest).only_if(is_cause),
         None => current_read(case, first, cited(&first)),
     };
+
+    // The result may just as well come from another service.
+    let service = &first.access.request.dest;
+    let other = reads.iter().map(|read| read.access).find(|it| it.request.dest != *service);
+    if let Some(other) = other.filter(|_| !evidence.is_cause) {
+        evidence.steps.extend(case.run.show(&[other.request]));
+        if store.previous(other).is_none() {
+            let (key, service) = (key(other), name(&other.request.dest));
+            evidence.details.push(text!("No node had written key {} in {}.", key, service));
+        }
+    }
+
     let mut keys = FxHashSet::default();
     reads.retain(|read| keys.insert(read.access.key));
     let listed = reads.iter().take(MAX_KEYS);
@@ -132,6 +151,20 @@ fn local_reply(case: &Case<'_>) -> Option<Evidence> {
         kind(request)
     );
     Some(Evidence::fact(EvidenceKind::LastWrites, sentence))
+}
+
+/// That a node read only keys which are named after other keys of the clients.
+fn unread_change(case: &Case<'_>, request: &Transfer, change: &Access<'_>) -> Evidence {
+    let sentence = text!(
+        "While {} handled the `{}`, it did not read key {} from {}, which {} wrote at {}.",
+        name(&request.dest),
+        kind(request),
+        key(change),
+        name(&change.request.dest),
+        name(change.node()),
+        seconds(change.reply.sent.time)
+    );
+    Evidence::fact(EvidenceKind::LastWrites, sentence).steps(case.run.show(&[change.request]))
 }
 
 fn stale_read(
@@ -201,13 +234,16 @@ fn describe_loss<'a>(
     if blind_write(case).is_some() {
         return None;
     }
-    let overwrite = match cited {
-        Some(cited) => Overwrite::of_change(case, cited.access, read.reply.sequence()),
+    let overwrite = match (cited, &case.ledger) {
+        (Some(cited), _) => Overwrite::of_change(case, cited.access, read.reply.sequence()),
         // A counter depends on all writes.
-        None if case.ledger.is_some() && read.is_ordered() => {
-            case.store().changes_before(read).find_map(|write| Overwrite::new(case, write))
+        (None, Some(ledger)) if read.is_ordered() => {
+            let suspects = unbalanced_nodes(case, ledger);
+            let writes = case.store().changes_before(read);
+            let mut writes = writes.filter(|write| suspects.contains(&write.node()));
+            writes.find_map(|write| Overwrite::new(case, write))
         }
-        None => None,
+        (None, _) => None,
     };
     if let Some(overwrite) = overwrite {
         let time = seconds(overwrite.write.reply.sent.time);
@@ -287,9 +323,16 @@ fn answered_requests<'a>(case: &'a Case<'_>) -> impl Iterator<Item = &'a Transfe
 fn last_reads<'a>(case: &'a Case<'_>) -> Vec<Handled<'a>> {
     let mut reads = Vec::new();
     for request in answered_requests(case) {
+        let is_query = matches!(request.kind(), Some("read" | "poll" | "list_committed_offsets"));
         let mut keys = FxHashSet::default();
         for access in case.store().while_handling(case.run, request).rev() {
-            let is_last = access.effect != Effect::Write && keys.insert(access.key);
+            // During a query, a `cas` that changes a value belongs to a concurrent request.
+            let is_read = match access.effect {
+                Effect::Read => true,
+                Effect::Write => false,
+                Effect::Cas | Effect::FailedCas => !is_query,
+            };
+            let is_last = is_read && keys.insert(access.key);
             // The later reads may belong to concurrent requests.
             if is_last || is_returned_by_counter(case, access) {
                 reads.push(Handled { request, access });

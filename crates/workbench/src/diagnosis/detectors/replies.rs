@@ -203,7 +203,10 @@ fn activity(run: &Recording, request: &Transfer) -> Option<(Text, Vec<Step>)> {
         if rest > 0 {
             parts.push(count(rest, "other message").into());
         }
-        return Some((text!("While the client waited, it sent {bound}{}.", and(parts)), steps));
+        return Some((
+            text!("While the client waited, the node sent {bound}{}.", and(parts)),
+            steps,
+        ));
     }
 
     // That a node sent nothing is known only from the whole journal.
@@ -222,7 +225,7 @@ fn activity(run: &Recording, request: &Transfer) -> Option<(Text, Vec<Step>)> {
         )
     });
     Some((
-        text!("While the client waited, it sent nothing.{}", wait.unwrap_or_default()),
+        text!("While the client waited, the node sent nothing.{}", wait.unwrap_or_default()),
         run.show(last.as_slice()),
     ))
 }

@@ -58,7 +58,7 @@ pub(super) fn message_loop(case: &Case<'_>) -> Option<Evidence> {
         evidence =
             Evidence { details, ..Evidence::cause(EvidenceKind::MessageLoop, sentence).hint(hint) };
     }
-    Some(evidence.steps(run.show(&sample[sample.len().saturating_sub(3)..])))
+    Some(evidence.steps(run.show(&sample[..sample.len().min(3)])))
 }
 
 /// The purposes of the messages that count toward a limit, the most common first.

@@ -40,6 +40,7 @@ impl Recording {
                 let run = &mut builder.run;
                 run.truncated_at.get_or_insert(run.transfers.len());
                 if !question.names_something() {
+                    run.transfers.iter_mut().for_each(|sent| sent.is_cut_off = true);
                     break;
                 }
                 builder.is_full = builder.bytes > budget_bytes + budget_bytes / 4;
@@ -155,6 +156,7 @@ impl Builder {
             index,
             deliveries,
             dropped,
+            is_cut_off: false,
             request,
             reply,
             call,

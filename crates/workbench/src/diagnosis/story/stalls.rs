@@ -4,7 +4,7 @@ use glomers_check::{FindingKind, text};
 
 use crate::diagnosis::case::Case;
 use crate::diagnosis::evidence::{Evidence, EvidenceKind};
-use crate::diagnosis::recording::{Fault, Recording, Transfer};
+use crate::diagnosis::recording::{Fault, Incident, Transfer};
 use crate::diagnosis::wording::{self, name};
 use crate::run::nemeses::Targets;
 use crate::text::count;
@@ -44,13 +44,20 @@ fn describe(case: &Case<'_>) -> Option<Evidence> {
         fault.is_stall && !kills.any(|kill| fault.is_active_at(kill.at))
     };
     let stalls: Vec<&Fault> = run.faults.iter().filter(is_race).collect();
-    if stalls.len() <= MAX_STALLS {
-        return stalls.iter().rev().find_map(|stall| overtakers(run, stall));
+    if stalls.is_empty() {
+        return None;
+    }
+
+    // Beside other faults, only a shrink shows that a stall matters.
+    let is_fault = |it: &Incident| matches!(it.event, HostEvent::Killed | HostEvent::Paused);
+    let has_other_faults = run.faults.len() > stalls.len() || run.incidents.iter().any(is_fault);
+    if stalls.len() <= MAX_STALLS && (case.question.is_shrunk || !has_other_faults) {
+        return stalls.iter().rev().find_map(|stall| overtakers(case, stall));
     }
     // A shrunk run may need stalls of other nodes to keep its timing.
     let own = Vec::from_iter(stalls.iter().filter(|stall| is_of_failed_node(case, stall)));
     if own.len() <= MAX_STALLS
-        && let Some(evidence) = own.iter().rev().find_map(|stall| overtakers(run, stall))
+        && let Some(evidence) = own.iter().rev().find_map(|stall| overtakers(case, stall))
     {
         return Some(evidence);
     }
@@ -69,7 +76,8 @@ fn is_of_failed_node(case: &Case<'_>, stall: &Fault) -> bool {
     case.error().is_some_and(|error| nodes.contains(&error.node) && stall.began < error.at)
 }
 
-fn overtakers(run: &Recording, stall: &Fault) -> Option<Evidence> {
+fn overtakers(case: &Case<'_>, stall: &Fault) -> Option<Evidence> {
+    let run = case.run;
     let Targets::Nodes(nodes) = &stall.targets else { return None };
     let node = nodes.first()?;
     let period = stall.began.sequence..stall.ended.map_or(u64::MAX, |at| at.sequence);
@@ -77,10 +85,16 @@ fn overtakers(run: &Recording, stall: &Fault) -> Option<Evidence> {
     let is_answered =
         |sent: &Transfer| run.reply_to(sent).is_some_and(|it| period.contains(&it.sequence()));
     let arrives = |sent: &&Transfer| sent.arrival().is_some_and(|at| period.contains(&at.sequence));
-    let mut shown: Vec<&Transfer> = received().filter(arrives).take(MAX_OVERTAKERS).collect();
+    // The finding's own request says more than any other message.
+    let cited = case.involved().find(|sent| run.server_of(sent) == node && arrives(sent));
+    let mut shown = match cited {
+        Some(request) => vec![request],
+        None => Vec::from_iter(received().filter(arrives).take(MAX_OVERTAKERS)),
+    };
     // A request that arrived just before the stall can overtake it too.
     shown.extend(received().rfind(|sent| !arrives(sent) && is_answered(sent)));
-    let first = *shown.iter().find(|sent| is_answered(sent)).or(shown.first())?;
+    let answered = shown.iter().copied().find(|sent| is_answered(sent));
+    let first = cited.or(answered).or(shown.first().copied())?;
     let (verb, kind) =
         (if is_answered(first) { "answers" } else { "receives" }, wording::kind(first));
     let sentence = text!(

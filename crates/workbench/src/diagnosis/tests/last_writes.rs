@@ -137,3 +137,44 @@ fn a_write_follows_the_reply_that_arrived_last() {
     commits.script.reply(slow, json!({}));
     assert_eq!(commits.explain(lost, "c").cause_kind(), Some(EvidenceKind::BlindWrite));
 }
+
+/// Commits key 7 under its own name, and then explains a final read at n2 that does `work`.
+fn explain_listing(work: impl FnOnce(&mut Script)) -> Trail {
+    let mut commits = Commits::new("lin-kv");
+    let commit = commits.begin("n0", "7");
+    let script = &mut commits.script;
+    let write = json!({"type": "write", "key": "commit-7", "value": 4});
+    script.rpc("n0", "lin-kv", write, json!({"type": "write_ok"}));
+    script.reply(commit, json!({}));
+
+    let list = script.invoke("n2", json!({"type": "list_committed_offsets", "keys": ["7", "8"]}));
+    work(script);
+    script.reply(list, json!({"offsets": {}}));
+    let key = Subject::entry(&"7".into(), &Value::Nil);
+    script.explain(&Finding::of("wrong-commit", "", [commit, list]).about_all([key]))
+}
+
+fn read_missing(script: &mut Script, service: &str, key: &str) {
+    let request = json!({"type": "read", "key": key});
+    script.rpc("n2", service, request, json!({"type": "error", "code": 20}));
+}
+
+#[test]
+fn neither_another_key_nor_a_concurrent_cas_explains_a_query() {
+    let trail = explain_listing(|script| {
+        read_missing(script, "lin-kv", "commit-8");
+        let cas = json!({"type": "cas", "key": "next-7", "from": 1, "to": 2});
+        script.rpc("n2", "lin-kv", cas, json!({"type": "cas_ok"}));
+    });
+    assert!(trail.conclusions[0].contains(r#"did not read key "commit-7""#), "{trail}");
+}
+
+#[test]
+fn a_read_from_each_service_is_shown() {
+    let trail = explain_listing(|script| {
+        read_missing(script, "seq-kv", "commit-7");
+        let read = json!({"type": "read", "key": "commit-7"});
+        script.rpc("n2", "lin-kv", read, json!({"type": "read_ok", "value": 4}));
+    });
+    assert!(key_steps(&trail).iter().any(|step| step.contains("error 20")), "{trail}");
+}

@@ -97,7 +97,9 @@ fn a_deadlock_is_distinguished_from_a_handler_that_never_replies() {
     };
     assert_eq!(cause(0).cause_kind(), Some(EvidenceKind::WaitCycle));
     assert_eq!(cause(300).evidence(), [EvidenceKind::NoReply]);
-    assert!(cause(300).conclusions[0].ends_with("it sent 1 `copy` request to n1 (unanswered)."));
+    assert!(
+        cause(300).conclusions[0].ends_with("the node sent 1 `copy` request to n1 (unanswered).")
+    );
 }
 
 #[test]
@@ -129,7 +131,7 @@ fn a_node_that_sends_nothing_may_still_await_an_earlier_reply() {
         script.complete(index, OperationKind::Info);
         script.explain(&Finding::of("stats", "", [index])).conclusions.remove(0)
     };
-    assert!(sentence(true).ends_with("it sent nothing."));
+    assert!(sentence(true).ends_with("the node sent nothing."));
     assert!(sentence(false).ends_with("a `copy` to n1 at 0.005 s, still had no reply."));
 }
 
