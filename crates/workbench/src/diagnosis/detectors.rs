@@ -52,6 +52,7 @@ const DETECTORS: &[&[Detector]] = &[
         last_writes::blind_write,
         services::retried_write,
         services::skipped_offset,
+        counters::unread_subtotal,
         counters::unbalanced_writes,
         counters::cached_read,
         counters::overtaken_reply,

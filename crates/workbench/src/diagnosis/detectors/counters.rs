@@ -24,6 +24,26 @@ fn error(excess: i128) -> String {
     format!("{} too {}", excess.unsigned_abs(), if excess > 0 { "high" } else { "low" })
 }
 
+/// A node has stored the sum of its adds under a key that no node reads.
+pub(super) fn unread_subtotal(case: &Case<'_>) -> Option<Evidence> {
+    let (store, ledger) = (case.store(), case.ledger.as_ref()?);
+    let missing = -ledger.excess()?;
+    let write = store.accesses.iter().rfind(|it| {
+        let is_missing_sum = it.number == Some(missing) && ledger.sum(Some(it.node())) == missing;
+        is_missing_sum && it.is_change() && !store.is_data(it) && it.reply.sequence() < ledger.end
+    })?;
+    let sentence = text!(
+        "The read is {}, which is exactly the sum of {}'s adds. That node wrote it to key {} in {}, \
+         which no node ever read.",
+        error(-missing),
+        name(write.node()),
+        key(write),
+        name(&write.request.dest)
+    );
+    let steps = case.run.show(&[write.request, ledger.read]);
+    Some(Evidence::cause(EvidenceKind::UnbalancedWrites, sentence).steps(steps))
+}
+
 /// The services hold a wrong sum, because one node's changes differ from its adds.
 pub(super) fn unbalanced_writes(case: &Case<'_>) -> Option<Evidence> {
     let (run, ledger) = (case.run, case.ledger.as_ref()?);
@@ -45,8 +65,8 @@ pub(super) fn unbalanced_writes(case: &Case<'_>) -> Option<Evidence> {
         ))
     })?;
     let sentence = text!(
-        "{} acknowledged adds that total {acknowledged}, but changed the numbers in built-in \
-         services by {changed}.",
+        "{} acknowledged adds that total {acknowledged}, but changed the keys that nodes read \
+         by {changed} in all.",
         name(node)
     );
     let is_repeated = ledger
@@ -359,7 +379,7 @@ pub(super) fn totals(case: &Case<'_>) -> Option<Evidence> {
             .push(text!("{} may also have taken effect.", count(ledger.uncertain, "other add")));
     }
     if let Some(stored) = case.store().sum(None, ledger.end) {
-        evidence.details.push(text!("The numbers in built-in services total {stored}."));
+        evidence.details.push(text!("The keys that nodes read hold {stored} in all."));
     }
     Some(evidence)
 }

@@ -67,6 +67,20 @@ fn an_overwrite_that_its_writer_makes_up_for_is_not_the_cause() {
 }
 
 #[test]
+fn a_subtotal_that_no_node_reads_is_not_called_unwritten() {
+    let mut script = Script::new();
+    add(&mut script, "n0", 5, |script| script.write_sum("n0", "lin-kv", 5));
+    let write = json!({"type": "write", "key": "own", "value": 7});
+    let ok = json!({"type": "write_ok"});
+    add(&mut script, "n1", 7, |script| script.rpc("n1", "lin-kv", write, ok));
+    let read = script.invoke("n2", json!({"type": "read"}));
+    script.read_sum("n2", "lin-kv", Some(5));
+    script.reply(read, json!({"value": 5}));
+    let trail = script.explain(&Finding::of("wrong-read", "", [read]));
+    assert!(trail.conclusions[0].contains(r#"key "own" in lin-kv, which no node"#), "{trail}");
+}
+
+#[test]
 fn a_sum_that_is_reset_at_a_restart_was_not_only_in_memory() {
     let mut script = Script::new();
     add(&mut script, "n0", 5, |script| script.write_sum("n0", "lin-kv", 5));
