@@ -69,6 +69,8 @@ struct Progress {
     cost: f64,
     /// Whether a single seed has exceeded the stage's allowance.
     is_abandoned: bool,
+    /// Whether the stage gets only the budget that the others leave.
+    is_deferred: bool,
     /// Whether the stage stalls threads, and only one thread ran in its first seed.
     lacks_threads: bool,
 }
@@ -96,8 +98,19 @@ impl<'a> Search<'a> {
     }
 
     /// Runs one seed of each stage.
+    ///
+    /// Stalls are deferred if the probe has seen no threads take turns. In an event loop, a stall
+    /// is only a delay, and another stage describes such a failure better.
     pub(super) fn run_first_seeds(&mut self) -> Result<(), Stop> {
-        (0..self.stages.len()).try_for_each(|index| self.advance(index, 1))
+        for index in 0..self.stages.len() {
+            let (stage, progress) = &mut self.stages[index];
+            progress.is_deferred =
+                stage.sweep.kind == SweepKind::Stalls && !stage.probe()?.has_threads;
+            if !progress.is_deferred {
+                self.advance(index, 1)?;
+            }
+        }
+        Ok(())
     }
 
     /// Runs the remaining seeds, and returns the summary.
@@ -140,7 +153,7 @@ impl<'a> Search<'a> {
 impl Progress {
     /// What the remaining seeds will cost. `None` before the first one.
     fn need(self, stage: &Stage) -> Option<f64> {
-        if self.is_abandoned || self.lacks_threads {
+        if self.is_abandoned || self.is_deferred || self.lacks_threads {
             return Some(0.0);
         }
         (self.seeds > 0).then(|| self.mean_cost() * (stage.seed_count() - self.seeds) as f64)
