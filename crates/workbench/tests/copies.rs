@@ -143,7 +143,7 @@ async fn run_in_background(node: Node, peer: &'static str, design: Design) {
         match design {
             Design::PeriodicGossip => {
                 node.send(peer, &UNCHANGED);
-                due = due + Duration::from_millis(1);
+                due += Duration::from_millis(1);
                 if due > node.now() {
                     node.sleep(due.since(node.now())).await;
                 }
