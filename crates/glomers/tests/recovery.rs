@@ -69,6 +69,16 @@ fn a_lost_replica_is_found_replayed_shrunk_and_kept() {
 
 #[test]
 #[ignore = "needs Python"]
+fn a_member_that_refuses_its_clients_must_still_replicate() {
+    let Some(sandbox) = project() else { return };
+    let ended = sweep(&sandbox, "never-catches-up", "--seeds 0..4");
+    ended.expect_code(1).expect_said(&["no longer serve writes without db-"]);
+    // Its final reads fail.
+    sweep(&sandbox, "refuses", "--seeds 0..2").expect_code(2);
+}
+
+#[test]
+#[ignore = "needs Python"]
 fn a_replica_may_take_a_minute_to_catch_up() {
     let Some(sandbox) = project() else { return };
     sweep(&sandbox, "catches-up-slowly", "--seeds 0..2").expect_code(0);

@@ -46,6 +46,8 @@ class Server:
             return None
         if self.trait == "drops-out" or self.trait == "catches-up-slowly" and now < self.started + 60:
             return {"type": "error"} if request["type"] == "merge" else ask(random.choice(PEERS), request, 0.6)
+        if self.trait == "never-catches-up":
+            return {"type": "error", "code": 11, "text": "catching up"}
         if request["type"] == "merge":
             return self.merge(request["value"])
         if self.trait == "refuses":

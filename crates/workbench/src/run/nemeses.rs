@@ -340,6 +340,13 @@ impl Nemesis {
         }
     }
 
+    /// Records whether a node has answered its latest request, even if only with an error.
+    pub(crate) fn observe_response(&mut self, node: &NodeId, has_answered: bool) {
+        if let Some(runner) = &mut self.episode_runner {
+            runner.observe_response(node, has_answered);
+        }
+    }
+
     /// Acts, if something is due.
     pub(crate) fn act(
         &mut self,

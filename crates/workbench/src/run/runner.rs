@@ -381,8 +381,11 @@ impl<'a> Runner<'a> {
             if is_timeout(&operation) && self.nemesis.is_idle_for(DEFAULT_TIMEOUT, self.elapsed()) {
                 self.kill_if_spinning(&self.clients.node(thread).clone());
             }
+            let node = self.clients.node(thread);
+            let has_answered =
+                self.cluster.replies().borrow().unanswered().all(|(silent, _)| silent != node);
+            self.nemesis.observe_response(node, has_answered);
             if operation.kind == OperationKind::Ok {
-                let node = self.clients.node(thread);
                 self.nemesis.observe_success(self.elapsed(), node, &operation);
             }
             let is_unknown = operation.kind == OperationKind::Info;

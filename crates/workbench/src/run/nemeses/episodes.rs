@@ -2,8 +2,8 @@
 //!
 //! An episode consists of `steps`, and the next one begins as soon as the cluster serves again.
 //! Like the adversary, it issues ordinary faults, at most one per nanosecond, so the run is
-//! recorded as a script. The `absences` follow the last episode, and any that has left the cluster
-//! unable to serve without a host.
+//! recorded as a script. The `absences` follow the last episode, any that has left the cluster
+//! unable to serve without a host, and any after which a host keeps refusing its clients.
 
 mod absences;
 mod steps;
@@ -54,10 +54,16 @@ pub(super) struct EpisodeRunner {
     absences: Option<Absences>,
     /// Whether a round of absences follows the current episode.
     needs_absences: bool,
+    /// Whether a host has not served again after an episode, so that no further one begins.
+    has_refusing_host: bool,
     steps: Stages<Step>,
     start: StepStart,
     /// The hosts that have served a request during the current step.
     served: BTreeSet<NodeId>,
+    /// The hosts at which a request has timed out during the current step.
+    timed_out: BTreeSet<NodeId>,
+    /// The hosts whose latest request has timed out.
+    silent: BTreeSet<NodeId>,
     /// When it last made progress, and the longest time without any.
     progress_at: Time,
     longest_pause: Duration,
@@ -102,9 +108,12 @@ impl EpisodeRunner {
             absences: (plan.redundancy.applies_to(&plan.nodes))
                 .then(|| Absences::new(plan.redundancy.clone())),
             needs_absences: false,
+            has_refusing_host: false,
             steps: Stages::new([]),
             start: StepStart::default(),
             served: BTreeSet::new(),
+            timed_out: BTreeSet::new(),
+            silent: BTreeSet::new(),
             progress_at: Time::ZERO,
             longest_pause: Duration::ZERO,
             orders: VecDeque::new(),
@@ -150,11 +159,13 @@ impl EpisodeRunner {
                 self.not_before = now + REACTION_TIME;
                 return Some(order);
             }
+            self.check_load();
             self.time_out();
             if self.steps.remaining.is_empty() && !self.is_finished {
                 self.continue_absences();
             }
             self.served.clear();
+            self.timed_out.clear();
             (self.progress_at, self.longest_pause) = (now, Duration::ZERO);
             let (work, disk_hits) = (work(context.world), self.disk_hits(context));
             self.start = StepStart { at: now, work, disk_hits };
@@ -178,6 +189,16 @@ impl EpisodeRunner {
         };
         if counts && operation.f != "read" {
             self.count_cue(now);
+        }
+    }
+
+    /// Records whether a host has answered its latest request, even if only with an error.
+    pub(super) fn observe_response(&mut self, host: &NodeId, has_answered: bool) {
+        if has_answered {
+            self.silent.remove(host);
+        } else {
+            self.silent.insert(host.clone());
+            self.timed_out.insert(host.clone());
         }
     }
 
@@ -264,7 +285,8 @@ impl EpisodeRunner {
     }
 
     fn begin_episode(&mut self) {
-        let next = self.episodes.list.get(self.outcomes.len()).filter(|_| !self.is_finished);
+        let may_continue = !self.is_finished && !self.has_refusing_host;
+        let next = self.episodes.list.get(self.outcomes.len()).filter(|_| may_continue);
         let Some(episode) = next else {
             self.is_finished = true;
             return;
@@ -414,8 +436,31 @@ impl EpisodeRunner {
                 self.steps.remaining.retain(|(step, _)| is_end(step));
             }
             Some(Progress::Failure) => self.outcome().is_reached = Some(false),
+            // A follower may refuse its clients, and only the absences show whether it replicates.
+            // A silent host gets none, because a change of the leader might end its hang.
+            Some(Progress::Calm)
+                if self.absences.is_some()
+                    && !self.has_refusing_host
+                    && !self.served.is_empty()
+                    && self.silent.is_empty() =>
+            {
+                self.serving_count = self.served.len();
+                self.has_refusing_host = true;
+                self.needs_absences = true;
+            }
             Some(Progress::Calm) => self.is_finished = true,
             _ => {}
+        }
+    }
+
+    /// Ends the absences if requests fail even with all hosts present, as with a client whose
+    /// timeout is too short for the latency. An absence would then prove nothing.
+    fn check_load(&mut self) {
+        let is_before_retry = self.steps.current == Some(Step::Await(Progress::Service))
+            && self.absences.as_ref().is_some_and(|it| it.current().is_some());
+        if is_before_retry && (self.served.is_empty() || self.timed_out.len() > 1) {
+            self.is_finished = true;
+            self.steps.remaining.clear();
         }
     }
 
