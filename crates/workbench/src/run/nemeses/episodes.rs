@@ -60,8 +60,6 @@ pub(super) struct EpisodeRunner {
     start: StepStart,
     /// The hosts that have served a request during the current step.
     served: BTreeSet<NodeId>,
-    /// The hosts at which a request has timed out during the current step.
-    timed_out: BTreeSet<NodeId>,
     /// The hosts whose latest request has timed out.
     silent: BTreeSet<NodeId>,
     /// When it last made progress, and the longest time without any.
@@ -112,7 +110,6 @@ impl EpisodeRunner {
             steps: Stages::new([]),
             start: StepStart::default(),
             served: BTreeSet::new(),
-            timed_out: BTreeSet::new(),
             silent: BTreeSet::new(),
             progress_at: Time::ZERO,
             longest_pause: Duration::ZERO,
@@ -159,13 +156,11 @@ impl EpisodeRunner {
                 self.not_before = now + REACTION_TIME;
                 return Some(order);
             }
-            self.check_load();
             self.time_out();
             if self.steps.remaining.is_empty() && !self.is_finished {
                 self.continue_absences();
             }
             self.served.clear();
-            self.timed_out.clear();
             (self.progress_at, self.longest_pause) = (now, Duration::ZERO);
             let (work, disk_hits) = (work(context.world), self.disk_hits(context));
             self.start = StepStart { at: now, work, disk_hits };
@@ -198,7 +193,6 @@ impl EpisodeRunner {
             self.silent.remove(host);
         } else {
             self.silent.insert(host.clone());
-            self.timed_out.insert(host.clone());
         }
     }
 
@@ -427,6 +421,12 @@ impl EpisodeRunner {
             Some(Progress::Service) if self.outcomes.is_empty() => {
                 self.serving_count = self.served.len();
             }
+            // Writes fail even with all hosts present, as with a client whose timeout is too short
+            // for the latency. An absence would prove nothing.
+            Some(Progress::Service) if is_absence => {
+                self.is_finished = true;
+                self.steps.remaining.clear();
+            }
             // The strike may have broken the cluster, which a takeover might repair.
             Some(Progress::Writes) if has_struck && !is_absence => {
                 self.needs_absences = true;
@@ -450,17 +450,6 @@ impl EpisodeRunner {
             }
             Some(Progress::Calm) => self.is_finished = true,
             _ => {}
-        }
-    }
-
-    /// Ends the absences if requests fail even with all hosts present, as with a client whose
-    /// timeout is too short for the latency. An absence would then prove nothing.
-    fn check_load(&mut self) {
-        let is_before_retry = self.steps.current == Some(Step::Await(Progress::Service))
-            && self.absences.as_ref().is_some_and(|it| it.current().is_some());
-        if is_before_retry && (self.served.is_empty() || self.timed_out.len() > 1) {
-            self.is_finished = true;
-            self.steps.remaining.clear();
         }
     }
 
