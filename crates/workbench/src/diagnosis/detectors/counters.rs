@@ -33,8 +33,8 @@ pub(super) fn unread_subtotal(case: &Case<'_>) -> Option<Evidence> {
         is_missing_sum && it.is_change() && !store.is_data(it) && it.reply.sequence() < ledger.end
     })?;
     let sentence = text!(
-        "The read is {}, which is exactly the sum of {}'s adds. That node wrote it to key {} in {}, \
-         which no node ever read.",
+        "The read is {}, which is exactly the sum of {}'s adds. That node wrote it to key {} in \
+         {}, which no node ever read.",
         error(-missing),
         name(write.node()),
         key(write),
