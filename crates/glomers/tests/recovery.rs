@@ -47,6 +47,15 @@ fn a_hung_member_is_invalid_whatever_the_timeout_of_its_client() {
 
 #[test]
 #[ignore = "needs Python"]
+fn a_member_that_serves_reads_but_hangs_on_writes_is_invalid() {
+    let Some(sandbox) = project() else { return };
+    let ended = restart(&sandbox, "hangs-on-add", 0.5);
+    ended.expect_code(1).expect_said(&["db-3 did not recover: it last served `add`"]);
+    assert_replays_exactly(&sandbox, 1);
+}
+
+#[test]
+#[ignore = "needs Python"]
 fn a_member_may_refuse_requests() {
     let Some(sandbox) = project() else { return };
     restart(&sandbox, "refuses", 0.5).expect_code(2).expect_said(&["final read"]);

@@ -42,7 +42,7 @@ class Server:
         now = time.monotonic()
         if request["type"] == "stall":
             self.stalled_until = now + 25
-        if self.trait == "hangs" or now < self.stalled_until:
+        if self.trait in ("hangs", f"hangs-on-{request['type']}") or now < self.stalled_until:
             return None
         if self.trait == "drops-out" or self.trait == "catches-up-slowly" and now < self.started + 60:
             return {"type": "error"} if request["type"] == "merge" else ask(random.choice(PEERS), request, 0.6)

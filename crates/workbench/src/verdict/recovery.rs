@@ -5,8 +5,10 @@
 //! sent no reply for a long time. A node that replies after the client's timeout is slow, not hung.
 //! But if the client of a cluster file reports its own timeout, the server has not replied.
 //!
-//! In a sweep, `outages` also compares the cluster with what it could do in the probe.
+//! A cluster must also serve each of its `functions` again. In a sweep, `outages` compares it with
+//! what it could do in the probe.
 
+mod functions;
 mod outages;
 
 use std::collections::BTreeSet;
@@ -16,12 +18,13 @@ use glomers_check::{Finding, FindingKind, Operation, OperationKind, Validity, Va
 use glomers_node::Time;
 use glomers_protocol::{ErrorCode, NodeId};
 
+use self::functions::Functions;
 use self::outages::WriteOutages;
 use super::phase::Phase;
 use super::run_facts::is_local;
 use crate::plan::{KillStorage, Plan};
 use crate::text::{count, excerpt, grouped};
-use crate::workloads::clients::{ReplyLog, has_relay, is_timeout};
+use crate::workloads::clients::{Relay, ReplyLog, is_timeout};
 use crate::workloads::generator::LAST;
 
 /// How long the nodes may take to recover.
@@ -41,7 +44,8 @@ pub(super) struct Recovery {
     node_count: usize,
     recovery_time: Duration,
     has_failure_without_fault: bool,
-    has_relay: bool,
+    relay: Option<Relay>,
+    functions: Functions,
     outages: Option<WriteOutages>,
 }
 
@@ -65,6 +69,7 @@ struct Counted {
 struct Thread {
     /// Whether the operation in progress is counted.
     is_counted: bool,
+    invoked_ns: u64,
     last_served_ns: Option<u64>,
     /// The time and the index of the last counted failure that may be a timeout.
     last_timeout: Option<(u64, u64)>,
@@ -79,7 +84,8 @@ impl Recovery {
         Self {
             threads,
             has_failure_without_fault: false,
-            has_relay: has_relay(plan),
+            relay: Relay::of(plan),
+            functions: Functions::default(),
             outages: WriteOutages::new(plan),
             counted: Counted::default(),
             node_count: plan.endpoints().len(),
@@ -93,6 +99,7 @@ impl Recovery {
             outages.observe_fault(at, has_begun, phase);
         }
         self.counted = Counted::default();
+        self.functions.observe_fault();
         for thread in &mut self.threads {
             *thread = Thread { last_served_ns: thread.last_served_ns, ..Thread::default() };
         }
@@ -101,8 +108,10 @@ impl Recovery {
     pub(super) fn observe(&mut self, operation: &Operation, phase: &Phase) {
         self.observe_outages(operation, phase);
         let Some(thread) = phase.thread(operation).filter(|_| !is_local(operation)) else { return };
+        self.observe_function(operation, thread, phase);
         let (thread, counted) = (&mut self.threads[thread], &mut self.counted);
         if operation.is_invoke() {
+            thread.invoked_ns = operation.time_ns;
             counted.has_ended_early |= operation.get(LAST).is_some();
             thread.is_counted =
                 phase.is_final || phase.fault_free_for(operation.time_ns) >= GRACE_PERIOD;
@@ -114,7 +123,7 @@ impl Recovery {
             counted.first_failure.get_or_insert(operation.index);
             self.has_failure_without_fault = true;
             counted.last_failure_ns = operation.time_ns;
-            if is_timeout(operation) || self.has_relay {
+            if is_timeout(operation) || self.relay.is_some() {
                 thread.last_timeout = Some((operation.time_ns, operation.index));
                 thread.final_timeouts += u64::from(phase.is_final);
             }
@@ -126,6 +135,19 @@ impl Recovery {
                     operation.error_name() == ErrorCode::TEMPORARILY_UNAVAILABLE.name();
                 counted.first_error.get_or_insert_with(|| describe_error(operation));
             }
+        }
+    }
+
+    fn observe_function(&mut self, operation: &Operation, thread: usize, phase: &Phase) {
+        let Some(relay) = self.relay.filter(|_| !operation.is_invoke()) else { return };
+        let Thread { is_counted, invoked_ns, .. } = self.threads[thread];
+        if is_served(operation) {
+            self.functions.observe_served(operation, phase.node(thread));
+        } else if is_counted && !phase.is_final {
+            let waited = Duration::from_nanos(operation.time_ns.saturating_sub(invoked_ns));
+            let is_unanswered = is_timeout(operation)
+                || relay.has_given_up(error_code(operation), error_text(operation), waited);
+            self.functions.observe_failure(operation, phase.node(thread), is_unanswered);
         }
     }
 
@@ -161,6 +183,7 @@ impl Recovery {
         let failed = self.counted.timed_out + self.counted.errors;
         let violation = (self.cluster_is_down(is_required, phase, replies))
             .or_else(|| self.hang(phase, replies))
+            .or_else(|| self.lapse(is_required, phase, replies))
             .or_else(|| self.outages.as_ref()?.lost_redundancy(replies));
         let slow_recovery = self.outages.as_ref().and_then(|it| it.slow_recovery(replies));
         // A replay lists its operations, and a shrunk one may have none after the faults.
@@ -307,6 +330,18 @@ impl Recovery {
         };
         replies.unanswered().find_map(hang_of)
     }
+
+    /// The finding for the first function that is no longer served, although others may be.
+    fn lapse(&self, is_required: bool, phase: &Phase, replies: &ReplyLog) -> Option<Finding> {
+        let healed_ns = phase.fault_changed_at?.as_ns();
+        let lapse =
+            self.functions.lapses(healed_ns, self.node_count).into_iter().find(|lapse| {
+                let is_overdue = self.is_past_recovery(phase, lapse.last_failure_ns())
+                    || is_required && lapse.node.is_none();
+                is_overdue && !replies.has_served_late(lapse.entries())
+            })?;
+        Some(lapse.finding(healed_ns))
+    }
 }
 
 /// Whether a node executed the operation, or rejected it because of the data.
@@ -320,11 +355,21 @@ fn is_served(operation: &Operation) -> bool {
 /// `error temporarily-unavailable ("no quorum")`.
 fn describe_error(operation: &Operation) -> String {
     let Some(name) = operation.error_name() else { return "an unusable reply".to_owned() };
-    let text = operation.error.as_ref().and_then(|error| error.as_sequence()?.get(1)?.as_str());
-    match text.filter(|text| !text.is_empty()) {
-        Some(text) => format!("error {name} (\"{}\")", excerpt(text, 80)),
-        None => format!("error {name}"),
+    match error_text(operation) {
+        "" => format!("error {name}"),
+        text => format!("error {name} (\"{}\")", excerpt(text, 80)),
     }
+}
+
+/// A code without a name is indefinite, like a crash.
+fn error_code(operation: &Operation) -> ErrorCode {
+    let known = ErrorCode::REGISTRY.iter().find(|it| Some(it.name) == operation.error_name());
+    known.map_or(ErrorCode::CRASH, |it| it.code)
+}
+
+fn error_text(operation: &Operation) -> &str {
+    let text = operation.error.as_ref().and_then(|error| error.as_sequence()?.get(1)?.as_str());
+    text.unwrap_or_default()
 }
 
 fn seconds(time_ns: u64) -> String {

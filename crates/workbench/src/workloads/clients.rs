@@ -21,7 +21,7 @@ use glomers_protocol::{Body, NodeId, RawBody, RpcError};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize, Serializer};
 
-pub(crate) use self::relay::has_relay;
+pub(crate) use self::relay::Relay;
 use self::reply_log::ClientLog;
 #[cfg(test)]
 pub(crate) use self::reply_log::reply_log_of;

@@ -10,8 +10,9 @@ use serde::Deserialize;
 
 use crate::plan::{Behavior, HostKind, Plan};
 
-/// The words with which libraries report a timeout, in lower case.
-const TIMEOUT_WORDS: [&str; 3] = ["timeout", "timed out", "deadline"];
+/// The words with which libraries report a timeout, as lowercase letters alone. So they also match
+/// `ETIMEDOUT` and `TIMED_OUT`.
+const TIMEOUT_WORDS: [&str; 3] = ["timeout", "timedout", "deadline"];
 /// An error that arrives sooner is a refusal, whatever it says.
 const MIN_TIMEOUT: Duration = Duration::from_millis(50);
 /// The same for an indefinite error that does not mention a timeout.
@@ -21,7 +22,7 @@ const REFUSAL_LATENCIES: f64 = 10.0;
 
 /// The clients of a cluster file.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Relay {
+pub(crate) struct Relay {
     /// How long the network may delay a refusal.
     network_delay: Duration,
 }
@@ -39,10 +40,11 @@ pub(super) enum Response {
 
 impl Relay {
     /// `None` if every reply of this plan counts as the node's own.
-    pub(super) fn of(plan: &Plan) -> Option<Self> {
+    pub(crate) fn of(plan: &Plan) -> Option<Self> {
         let delay_s = REFUSAL_LATENCIES * plan.latency.mean_ms / 1e3;
         let network_delay = Duration::try_from_secs_f64(delay_s).unwrap_or(Duration::MAX);
-        has_relay(plan).then_some(Self { network_delay })
+        let has_clients = plan.host_kind() == HostKind::ServersWithClients;
+        (has_clients && plan.has(Behavior::CLIENT_TIMEOUTS)).then_some(Self { network_delay })
     }
 
     /// Interprets the body of a reply that arrived this long after its request.
@@ -61,22 +63,21 @@ impl Relay {
             return Response::Served;
         }
 
-        // A timeout is definite if it strikes before the request is sent, as in a handshake.
-        let text = text.to_lowercase();
+        if self.has_given_up(code, &text, waited) { Response::Missing } else { Response::Refused }
+    }
+
+    /// Whether an error that arrived this long after its request is the client's own timeout.
+    pub(crate) fn has_given_up(self, code: ErrorCode, text: &str, waited: Duration) -> bool {
+        let letters = text.to_lowercase().replace(|it: char| !it.is_alphabetic(), "");
         let is_named =
-            code == ErrorCode::TIMEOUT || TIMEOUT_WORDS.iter().any(|it| text.contains(it));
+            code == ErrorCode::TIMEOUT || TIMEOUT_WORDS.iter().any(|it| letters.contains(it));
         let waited = waited.saturating_sub(self.network_delay);
-        let has_given_up = match is_named {
+        // A timeout is definite if it strikes before the request is sent, as in a handshake.
+        match is_named {
             true => waited >= MIN_TIMEOUT,
             false => waited >= MIN_UNNAMED_TIMEOUT && !code.is_definite(),
-        };
-        if has_given_up { Response::Missing } else { Response::Refused }
+        }
     }
-}
-
-/// Whether an error reply may be the timeout of a client, and not the reply of a node.
-pub(crate) fn has_relay(plan: &Plan) -> bool {
-    plan.host_kind() == HostKind::ServersWithClients && plan.has(Behavior::CLIENT_TIMEOUTS)
 }
 
 #[cfg(test)]
@@ -93,6 +94,7 @@ mod tests {
             (13, "TimeoutError", 200, Missing),
             (0, "", 200, Missing),
             (11, "connection timed out", 2_000, Missing),
+            (11, "connect ETIMEDOUT", 900, Missing),
             (11, "not the leader", 2_000, Refused),
             (13, "not the leader", 450, Refused),
             (11, "wait for the election timeout", 100, Refused),

@@ -1,0 +1,178 @@
+//! Whether a cluster serves each function again after its faults. Servers that return reads may
+//! still hang on every write.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use glomers_check::{Finding, FindingKind, Name, Operation};
+use glomers_protocol::NodeId;
+
+use super::{MIN_FAILED, seconds};
+use crate::text::{count, excerpt};
+
+/// The outcomes of each function at each node.
+#[derive(Debug, Default)]
+pub(super) struct Functions(BTreeMap<Name, BTreeMap<NodeId, Outcomes>>);
+
+#[derive(Debug, Default)]
+struct Outcomes {
+    last_served_ns: Option<u64>,
+    /// The counted failures since a fault last began or ended.
+    failures: Vec<Failure>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Failure {
+    index: u64,
+    time_ns: u64,
+    /// Whether the client gave up waiting. Otherwise the server has refused the request.
+    is_unanswered: bool,
+}
+
+/// A function that has not been served since the faults ended.
+#[derive(Debug)]
+pub(super) struct Lapse<'a> {
+    function: &'a Name,
+    /// The node that hangs on it. `None` if it fails at all nodes.
+    pub(super) node: Option<&'a NodeId>,
+    last_served_ns: u64,
+    failures: Vec<Failure>,
+}
+
+impl Functions {
+    pub(super) fn observe_fault(&mut self) {
+        for outcomes in self.0.values_mut().flat_map(BTreeMap::values_mut) {
+            outcomes.failures.clear();
+        }
+    }
+
+    pub(super) fn observe_served(&mut self, operation: &Operation, node: &NodeId) {
+        self.outcomes(operation, node).last_served_ns = Some(operation.time_ns);
+    }
+
+    pub(super) fn observe_failure(
+        &mut self,
+        failed: &Operation,
+        node: &NodeId,
+        is_unanswered: bool,
+    ) {
+        let failure = Failure { index: failed.index, time_ns: failed.time_ns, is_unanswered };
+        self.outcomes(failed, node).failures.push(failure);
+    }
+
+    /// Each function that was served before `healed_ns`, and has since only failed: at all nodes,
+    /// or without a reply at one. A correct follower may refuse a function.
+    pub(super) fn lapses(&self, healed_ns: u64, node_count: usize) -> Vec<Lapse<'_>> {
+        let mut lapses = Vec::new();
+        for (function, nodes) in &self.0 {
+            let has_failed_everywhere =
+                nodes.values().filter(|it| !it.failures.is_empty()).count() == node_count;
+            if has_failed_everywhere {
+                lapses.extend(Lapse::new(function, None, nodes.values()));
+            }
+            for (node, outcomes) in nodes {
+                if outcomes.failures.iter().all(|failure| failure.is_unanswered) {
+                    lapses.extend(Lapse::new(function, Some(node), [outcomes].into_iter()));
+                }
+            }
+        }
+        lapses.retain(|it| it.last_served_ns < healed_ns && it.failures.len() as u64 >= MIN_FAILED);
+        lapses
+    }
+
+    fn outcomes(&mut self, operation: &Operation, node: &NodeId) -> &mut Outcomes {
+        self.0.entry(operation.f.clone()).or_default().entry(node.clone()).or_default()
+    }
+}
+
+impl<'a> Lapse<'a> {
+    /// `None` if these nodes have never served the function.
+    fn new<'b>(
+        function: &'a Name,
+        node: Option<&'a NodeId>,
+        outcomes: impl Iterator<Item = &'b Outcomes> + Clone,
+    ) -> Option<Self> {
+        let last_served_ns = outcomes.clone().filter_map(|it| it.last_served_ns).max()?;
+        let mut failures = Vec::from_iter(outcomes.flat_map(|it| it.failures.iter().copied()));
+        failures.sort_by_key(|failure| failure.index);
+        Some(Self { function, node, last_served_ns, failures })
+    }
+
+    /// The part of the history from its first failure to its last.
+    pub(super) fn entries(&self) -> Range<u64> {
+        self.failures[0].index..self.last_failure().index
+    }
+
+    pub(super) fn last_failure_ns(&self) -> u64 {
+        self.last_failure().time_ns
+    }
+
+    pub(super) fn finding(&self, healed_ns: u64) -> Finding {
+        let function = excerpt(self.function, 80);
+        let (served, healed) = (seconds(self.last_served_ns), seconds(healed_ns));
+        let requests = count(self.failures.len() as u64, "such request");
+        let witness = [self.last_failure().index];
+        let Some(node) = self.node else {
+            let sentence = format!(
+                "The nodes did not recover: they last served `{function}` at {served}. The last \
+                 fault ended at {healed}, but their last {requests} failed."
+            );
+            return Finding::of(FindingKind::Recovery, sentence, witness);
+        };
+        let sentence = format!(
+            "Node {} did not recover: it last served `{function}` at {served}. The last fault \
+             ended at {healed}, but it never replied to its last {requests}.",
+            excerpt(node.as_str(), 80)
+        );
+        Finding::of(FindingKind::Recovery, sentence, witness).of_node(node.as_str())
+    }
+
+    fn last_failure(&self) -> Failure {
+        self.failures[self.failures.len() - 1]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The lapses after these outcomes of writes, such as `aS`: at node `a`, one was served.
+    /// `R` is a refusal and `T` a timeout. The faults end at the `|`.
+    fn lapses(outcomes: &str) -> Vec<&'static str> {
+        let (mut functions, mut healed_ns) = (Functions::default(), 0);
+        for (time_ns, word) in (0..).zip(outcomes.split(' ')) {
+            let (node, outcome) = word.split_at(1);
+            let write = Operation { time_ns, index: time_ns, ..Operation::invoke(0, "write", 1) };
+            match outcome {
+                "" => {
+                    functions.observe_fault();
+                    healed_ns = time_ns;
+                }
+                "S" => functions.observe_served(&write, &node.into()),
+                _ => functions.observe_failure(&write, &node.into(), outcome == "T"),
+            }
+        }
+        let name = |lapse: &Lapse<'_>| if lapse.node.is_some() { "one" } else { "all" };
+        functions.lapses(healed_ns, 2).iter().map(name).collect()
+    }
+
+    #[test]
+    fn a_function_must_fail_everywhere_or_hang_at_one_node() {
+        for (outcomes, expected) in [
+            ("aS | aR bR aR", &["all"][..]),
+            ("aS bS | aS bT bT bT", &["one"]),
+            // A follower refuses writes.
+            ("aS bS | bR bR bR", &[]),
+            ("aS bS | bT bR bT bT", &[]),
+            // The evidence is too little, or contradicted.
+            ("aS | aR bR", &[]),
+            ("aS bS | aS aT aT aT bR", &[]),
+            ("aS bS aT aT aT bT | aT", &[]),
+            // It never worked, so the faults are not to blame.
+            ("| aR bR aR", &[]),
+            ("aS | bT bT bT", &[]),
+        ] {
+            assert_eq!(lapses(outcomes), expected, "{outcomes}");
+        }
+    }
+}
