@@ -59,7 +59,6 @@ fn collect_book(directory: &Path) {
         .filter_map(|path| {
             Some((path.file_stem()?.to_str()?.to_owned(), fs::read_to_string(&path).ok()?))
         })
-        .filter(|(name, _)| name != "SUMMARY")
         .collect();
     pages.sort();
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets it"));

@@ -14,11 +14,16 @@ use crate::formats::Reader;
 pub use crate::missing::ZeroValue;
 use crate::registry::{CheckOptions, Entry};
 pub use crate::sort::CompactSort;
-use crate::{Guarded, HistoryError, Operation};
+use crate::{FindingKind, Guarded, HistoryError, Operation};
 
 /// Like [`Entry::build`], for a run, which has its own rules for too few successes.
 pub fn build_for_run(entry: &Entry, options: &CheckOptions) -> Guarded {
     entry.build(options).requiring(Required::Nothing)
+}
+
+/// What the kind of finding with this name means. `None` for an anomaly or an unknown name.
+pub fn meaning_of_finding(name: &str) -> Option<&'static str> {
+    FindingKind::from_name(name).meaning()
 }
 
 /// Whether the checker's values are transactions.

@@ -105,7 +105,7 @@ fn a_program_with_a_workload_in_rust_has_the_whole_command_line() {
     let Some(lock) = node(&sandbox, "lock") else { return };
     let workbench = example("lock");
     run(&sandbox, &workbench, "test --help").expect_code(0).expect_said(&["--lock-count"]);
-    run(&sandbox, &workbench, "doc")
+    run(&sandbox, &workbench, "doc protocol")
         .expect_code(0)
         .expect_said(&["### lock\n", "\"type\": \"acquire\", \"lock\": an integer"]);
     let test = format!(

@@ -6,7 +6,7 @@ use crate::Name;
 use crate::anomaly::Anomaly;
 
 macro_rules! kinds {
-    ($($(#[$doc:meta])* $variant:ident = $name:literal,)*) => {
+    ($(#[doc = $doc:literal] $variant:ident = $name:literal,)*) => {
         /// What a [`Finding`](crate::Finding) reports. Results and files store its name.
         ///
         /// ```
@@ -19,7 +19,7 @@ macro_rules! kinds {
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
         #[non_exhaustive]
         pub enum FindingKind {
-            $($(#[$doc])* $variant,)*
+            $(#[doc = $doc] $variant,)*
             /// An anomaly of transactions, such as `G1c`.
             Anomaly(Anomaly),
             /// A kind from a user's own checker, or from a later version.
@@ -33,6 +33,14 @@ macro_rules! kinds {
                     $(Self::$variant => $name,)*
                     Self::Anomaly(anomaly) => anomaly.name(),
                     Self::Other => "other",
+                }
+            }
+
+            /// One or two sentences that define it. `None` if it has no name of its own.
+            pub(crate) fn meaning(self) -> Option<&'static str> {
+                match self {
+                    $(Self::$variant => Some($doc.trim_start()),)*
+                    Self::Anomaly(_) | Self::Other => None,
                 }
             }
 

@@ -143,7 +143,7 @@ export class MergedLog {
     if (wanted !== this.wanted) return;
     const shown = wanted.text ? found : rows.fold(found);
     this.shown = shown;
-    this.count = `${found.length.toLocaleString("en")} of ${rows.times.length.toLocaleString("en")} rows`;
+    this.count = `${found.length.toLocaleString("en")} of ${rows.times.length.toLocaleString("en")} lines`;
     this.view = new View(run.head.end_ns, () => {}, run.head.start_ns);
     this.view.show(range.from, range.to);
     this.list.show({ length: shown.length, get: (at) => shown[at] });

@@ -58,7 +58,7 @@ pub(super) enum Command {
     Test(Box<test::TestArguments>),
     /// Run a test with many seeds and group the failures.
     Sweep(Box<sweep::SweepArguments>),
-    /// Accept rows of the latest sweep as harmless or known.
+    /// Accept findings of the latest sweep as harmless or known.
     Accept(accept::AcceptArguments),
     /// Compare two programs under the same operations and faults.
     Diff(Box<diff::DiffArguments>),
@@ -74,7 +74,7 @@ pub(super) enum Command {
     Check(Box<check::CheckArguments>),
     /// Run a Gossip Glomers challenge, or show your progress.
     Challenge(challenge::ChallengeArguments),
-    /// Create a project for a challenge or a real server.
+    /// Create a project for a challenge, or an example with real servers.
     New(new::NewArguments),
     /// Write a cluster file for an existing project.
     ///
@@ -103,9 +103,9 @@ pub(super) enum Command {
     Playground(serve::PlaygroundArguments),
     /// List, show or delete stored runs.
     Store(store::StoreArguments),
-    /// Explain a challenge, workload, built-in service, fault or anomaly.
+    /// Explain a term of a report, a challenge, a workload or a fault.
     Explain(explain::ExplainArguments),
-    /// Print a page of the documentation.
+    /// List the pages of the manual, or print one.
     Doc(reference::DocArguments),
     /// Print a shell completion script.
     #[cfg(unix)]

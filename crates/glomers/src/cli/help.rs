@@ -1,21 +1,23 @@
 //! The layout of the help pages: commands in groups, and a `-h` that fits on one screen.
 //!
-//! `-h` shows the first sentence of each common option. `--help`, the manual and the reference show
-//! everything.
+//! `-h` shows the first sentence of each common option. `--help` describes the others too, but only
+//! names those that few users need. The manual pages describe everything.
 
 use std::fmt::Write;
 
 use clap::builder::StyledStr;
 use clap::{Arg, Command};
+use glomers_workbench::run::registry;
 
+use crate::report::serve::has_playground;
 use crate::text::wrap;
 
-/// The groups of `glomers --help`. The last group also gets every command that is not listed.
+/// The groups of `glomers --help`. It only names the commands that are not listed.
 const GROUPS: [(&str, &str); 4] = [
     ("Getting started", "new init challenge test why serve"),
     ("Finding and fixing bugs", "sweep accept logs shrink replay keep diff"),
-    ("Learning", "explain doc playground demo"),
-    ("Other commands", "check store export"),
+    ("Learning", "explain doc playground"),
+    ("Histories and stored runs", "check store export"),
 ];
 
 /// The commands that `glomers` without arguments describes. It only names the others.
@@ -25,9 +27,27 @@ const COMMON_COMMANDS: &str = "new init challenge test sweep why shrink keep che
 const COMMON_OPTIONS: [(&str, &str); 5] = [
     ("challenge", "explain hint bin time-limit seed virtual format quiet verbose"),
     ("test", "bin cluster workload node-count time-limit rate latency nemesis virtual seed quiet"),
-    ("sweep", "bin cluster workload node-count nemesis seeds budget jobs stop-at-first quiet"),
+    ("sweep", "bin cluster workload seeds budget jobs stop-at-first quiet"),
     ("diff", "workload node-count time-limit rate nemesis seeds jobs markdown format"),
     ("check analyze", "test workload checker time-limit initial compat format otlp"),
+];
+
+/// The options that exist for Maelstrom's command lines.
+const MAELSTROM_OPTIONS: &str = "node nodes nodes-file log-net-send log-net-recv test-count strict";
+
+/// The headings in the help of `sweep`, with their options. The other options apply to any sweep.
+const SWEEP_HEADINGS: [(&str, &str); 3] = [
+    (
+        "Workloads",
+        "bin workload workload-file node-count time-limit rate concurrency vary fixed exhaustive \
+         availability expect fail-fast message-limit compat txn",
+    ),
+    (
+        "Network and faults",
+        "latency latency-dist links simulate-tcp schedule nemesis nemesis-interval nemesis-delay \
+         nemesis-kill-storage nemesis-script",
+    ),
+    ("CI", "shard out format"),
 ];
 
 /// The examples that end the help of the main commands. `-h` has only the first.
@@ -47,60 +67,128 @@ const SWEEP_DEFAULTS: [(&str, &str); 4] = [
     ("node-count", "up to 5"),
     ("time-limit", "10 s at first, up to 60"),
     ("rate concurrency latency latency-dist nemesis-interval", "chosen by each seed"),
-    ("nemesis-kill-storage", "kept or unsynced-lost; kept with --nemesis"),
+    ("nemesis-kill-storage", "kept, unsynced-lost or torn; kept with --nemesis"),
 ];
+
+/// Why `--help` only names an option.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Niche {
+    Workload,
+    Fault,
+    Maelstrom,
+}
+
+impl Niche {
+    const ALL: [Self; 3] = [Self::Workload, Self::Fault, Self::Maelstrom];
+
+    pub(super) fn of(option: &Arg) -> Option<Self> {
+        if option.is_hide_set() {
+            return None;
+        }
+        let name = option.get_id().as_str();
+        if !registry::owners(name).is_empty() {
+            return Some(if name.starts_with("nemesis-") { Self::Fault } else { Self::Workload });
+        }
+        let is_maelstroms = option.get_long().is_some_and(|it| has_word(MAELSTROM_OPTIONS, it));
+        is_maelstroms.then_some(Self::Maelstrom)
+    }
+
+    fn title(self) -> &'static str {
+        match self {
+            Self::Workload => "Options of single workloads (see `glomers explain WORKLOAD`)",
+            Self::Fault => "Options of single faults (see `glomers explain FAULT`)",
+            Self::Maelstrom => "Options of Maelstrom (see `glomers doc commands`)",
+        }
+    }
+}
 
 /// Applies the layout to the definition of the command line.
 pub(super) fn arrange(root: Command) -> Command {
-    let root = root.mut_subcommands(|command| {
-        let common = COMMON_OPTIONS.iter().find(|(names, _)| has_word(names, command.get_name()));
-        let command = shorten(command, common.map(|(_, options)| *options));
-        let is_sweep = command.get_name() == "sweep";
-        with_examples(if is_sweep { command.mut_args(with_sweep_default) } else { command })
+    let root = root.mut_subcommands(|mut command| {
+        let name = command.get_name().to_owned();
+        let common = COMMON_OPTIONS.iter().find(|(names, _)| has_word(names, &name));
+        command = shorten(command, common.map(|(_, options)| *options));
+        if has_word("test sweep diff check", &name) {
+            command = Niche::ALL.into_iter().rev().fold(command, only_name);
+        }
+        if name == "sweep" {
+            command = command.mut_args(with_sweep_default).mut_args(with_sweep_heading);
+        }
+        with_examples(command)
     });
-    let heading = *root.get_styles().get_header();
+
     let mut template = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
-    template.extend(groups(&root).map(|(title, commands)| section(&root, title, &commands)));
-    let _ = write!(template, "\n{heading}Options:{heading:#}\n{{options}}{{after-help}}");
-    root.help_template(template)
+    for (title, names) in GROUPS {
+        template += &section(&root, title, names);
+    }
+    let others = other_commands(&root, &GROUPS.map(|(_, names)| names).join(" "));
+    let heading = *root.get_styles().get_header();
+    let _ = write!(template, "\n{others}\n\n{heading}Options:{heading:#}\n");
+    root.help_template(template + "{options}{after-help}")
 }
 
 /// What `glomers` without arguments prints. It fits on one screen.
 pub(super) fn overview(root: &Command) -> String {
-    let all = groups(root).into_iter().flat_map(|(_, commands)| commands);
-    let (common, others): (Vec<_>, Vec<_>) =
-        all.partition(|command| has_word(COMMON_COMMANDS, command.get_name()));
-    let others = Vec::from_iter(others.into_iter().map(Command::get_name)).join(", ");
     format!(
         "{}\n\n{}\n{}\n{}\n\nFor more, run `glomers --help` or `glomers COMMAND -h`.",
         wrap::lines(&text(root.get_about()), "", ""),
         root.clone().render_usage().ansi(),
-        section(root, "Common commands", &common),
-        wrap::lines(&others, "Other commands: ", "  "),
+        section(root, "Common commands", COMMON_COMMANDS),
+        other_commands(root, COMMON_COMMANDS),
     )
 }
 
-/// An empty line, a heading, and a line for each command.
-fn section(root: &Command, title: &str, commands: &[&Command]) -> String {
+/// An empty line, a heading, and a line for each of these commands.
+fn section(root: &Command, title: &str, names: &str) -> String {
     let (heading, literal) = (root.get_styles().get_header(), root.get_styles().get_literal());
     let mut lines = format!("\n{heading}{title}:{heading:#}\n");
-    for command in commands {
+    for command in offered(root).filter(|command| has_word(names, command.get_name())) {
         let about = text(command.get_about());
         let _ = writeln!(lines, "  {literal}{:<11}{literal:#}  {about}", command.get_name());
     }
     lines
 }
 
-/// The visible commands, with the title of each group.
-pub(super) fn groups(root: &Command) -> [(&'static str, Vec<&Command>); 4] {
-    let mut groups = GROUPS.map(|(title, names)| {
-        (title, names.split(' ').filter_map(|name| root.find_subcommand(name)).collect::<Vec<_>>())
+/// A paragraph with the names of the commands that are not `described`.
+fn other_commands(root: &Command, described: &str) -> String {
+    let names = offered(root).map(Command::get_name).filter(|name| !has_word(described, name));
+    wrap::lines(&Vec::from_iter(names).join(", "), "Other commands: ", "  ")
+}
+
+/// The documented commands, in the order of their groups.
+pub(super) fn commands(root: &Command) -> Vec<&Command> {
+    let order = Vec::from_iter(GROUPS.iter().flat_map(|(_, names)| names.split(' ')));
+    let mut commands = Vec::from_iter(root.get_subcommands().filter(|it| !it.is_hide_set()));
+    commands.sort_by_key(|command| {
+        order.iter().position(|name| *name == command.get_name()).unwrap_or(order.len())
     });
-    let is_listed = |name| GROUPS.iter().any(|(_, names)| has_word(names, name));
-    let visible = root.get_subcommands().filter(|command| !command.is_hide_set());
-    let [.., (_, others)] = &mut groups;
-    others.extend(visible.filter(|command| !is_listed(command.get_name())));
-    groups
+    commands
+}
+
+/// The documented commands that work in this build.
+fn offered(root: &Command) -> impl Iterator<Item = &Command> {
+    let works = |command: &&Command| command.get_name() != "playground" || has_playground();
+    commands(root).into_iter().filter(works)
+}
+
+/// Replaces the descriptions of a niche's options by a list of their names, before the other text
+/// that ends `--help`.
+fn only_name(command: Command, niche: Niche) -> Command {
+    let is_named = |option: &Arg| Niche::of(option) == Some(niche);
+    let mut names = Vec::new();
+    for option in command.get_arguments().filter(|option| is_named(option)) {
+        names.extend(option.get_short().map(|short| format!("-{short}")));
+        names.extend(option.get_long().map(|long| format!("--{long}")));
+    }
+    if names.is_empty() {
+        return command;
+    }
+
+    let rest = text(command.get_after_long_help().or(command.get_after_help()));
+    let ending = format!("{}:\n  {}\n\n{rest}", niche.title(), names.join(", "));
+    command.after_long_help(ending.trim_end().to_owned()).mut_args(|option| {
+        if is_named(&option) { option.hide_short_help(true).hide_long_help(true) } else { option }
+    })
 }
 
 /// Limits a command's `-h` to first sentences, and to the `common` options if there is such a list.
@@ -137,6 +225,14 @@ fn with_sweep_default(argument: Arg) -> Arg {
         format!("{} [default: {default}]", text.split(" [default: ").next().unwrap_or_default())
     });
     argument.hide_default_value(true).help(short).long_help(long)
+}
+
+fn with_sweep_heading(option: Arg) -> Arg {
+    let name = option.get_long().unwrap_or_default();
+    match SWEEP_HEADINGS.iter().find(|(_, names)| has_word(names, name)) {
+        Some((heading, _)) => option.help_heading(*heading),
+        None => option,
+    }
 }
 
 /// The description of an argument in `--help`.
@@ -195,7 +291,8 @@ mod tests {
         for name in lists.flat_map(|names| names.split(' ')) {
             assert!(root.find_subcommand(name).is_some(), "{name}");
         }
-        for (names, options) in COMMON_OPTIONS {
+        let headings = SWEEP_HEADINGS.map(|(_, options)| ("sweep", options));
+        for (names, options) in COMMON_OPTIONS.into_iter().chain(headings) {
             // The last command of a row has all of its options.
             let command =
                 root.find_subcommand(names.rsplit(' ').next().expect(names)).expect(names);

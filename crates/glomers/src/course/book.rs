@@ -1,11 +1,16 @@
 //! The book, by page or by section: `glomers doc getting-started`, `glomers doc python`.
 
+use std::fmt::Write as _;
+
 use glomers_workbench::plan::document::advice;
 
 use super::doc;
 
 /// The pages of `docs/src`, each with its name, as `build.rs` has collected them.
 const PAGES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/book.rs"));
+
+/// The page with the table of contents.
+const CONTENTS: &str = "SUMMARY";
 
 /// The names of former pages, each with its `page` or `page#section`, from `docs/book.toml`.
 const REDIRECTS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/redirects.rs"));
@@ -16,6 +21,33 @@ const GENERATED: [Generated; 2] =
 
 /// A text's name and the function that generates it.
 type Generated = (&'static str, fn() -> String);
+
+/// The name and the title of each page, by part, in Markdown.
+pub(crate) fn contents() -> String {
+    let mut text = "`glomers doc PAGE` prints one of these pages.\n".to_owned();
+    let Some(summary) = lookup(PAGES, CONTENTS) else {
+        return format!("{text}\n{}\n", GENERATED.map(|(name, _)| name).join(", "));
+    };
+    for line in summary.lines().skip(1) {
+        let link = line.strip_prefix("- [").and_then(|link| link.strip_suffix(".md)"));
+        let _ = match link.and_then(|link| link.split_once("](")) {
+            Some((title, name)) => writeln!(text, "- `{name}`: {title}"),
+            None => writeln!(text, "{line}"),
+        };
+    }
+    text
+}
+
+/// The glossary's entry for a term, in Markdown. Case, hyphens and a plural don't matter.
+pub(crate) fn definition(term: &str) -> Option<&'static str> {
+    let term = term.to_lowercase().replace('-', " ");
+    let singular = term.strip_suffix('s').unwrap_or(&term);
+    lookup(PAGES, "glossary")?.lines().find_map(|row| {
+        let (names, meaning) = row.strip_prefix("| ")?.strip_suffix(" |")?.split_once(" | ")?;
+        let names = names.replace('-', " ");
+        names.split(", ").any(|name| name == term || name == singular).then_some(meaning)
+    })
+}
 
 /// A page by its current or former name, or a section by its heading, in Markdown.
 ///
@@ -37,7 +69,7 @@ pub(crate) fn page(name: &str) -> Result<String, String> {
     };
     let Some(text) = text else {
         let mut known = GENERATED.map(|(name, _)| name).to_vec();
-        known.extend(PAGES.iter().map(|(name, _)| *name));
+        known.extend(PAGES.iter().map(|(name, _)| *name).filter(|name| *name != CONTENTS));
         known.sort_unstable();
         known.dedup();
         return Err(format!("there is no page named {name:?}. {}", advice(&name, &known)));
@@ -77,8 +109,16 @@ mod tests {
     }
 
     #[test]
+    fn the_contents_name_every_page() {
+        let contents = contents();
+        for (name, _) in PAGES.iter().filter(|(name, _)| *name != CONTENTS) {
+            assert!(contents.contains(&format!("- `{name}`: ")), "{name} is not in:\n{contents}");
+        }
+    }
+
+    #[test]
     fn former_pages_and_headings_are_found() {
-        assert_eq!(lookup(REDIRECTS, "figures"), Some("virtual-time#speed"));
+        assert_eq!(lookup(REDIRECTS, "figures"), Some("slow-sweeps"));
         for (name, target) in REDIRECTS {
             assert!(page(name).is_ok() && page(target).is_ok(), "{name}: {target}");
             assert!(lookup(PAGES, name).is_none(), "a redirect hides the page {name}");
@@ -89,7 +129,7 @@ mod tests {
 
     #[test]
     fn every_page_fits_a_terminal_and_keeps_its_code() {
-        for (name, _) in PAGES {
+        for (name, _) in PAGES.iter().filter(|(name, _)| *name != CONTENTS) {
             let source = page(name).expect("the page exists");
             let blocks = source.split("```").skip(1).step_by(2);
             let code: Vec<&str> = blocks.flat_map(|block| block.lines().skip(1)).collect();

@@ -82,11 +82,10 @@ mod tests {
             read("protocol") == protocol_page(),
             "docs/src/protocol.md is out of date; run `glomers doc protocol > docs/src/protocol.md`"
         );
-        let section = format!("\n{}", workload_file_page()).replace("\n#", "\n##");
         assert!(
-            read("custom-workloads").ends_with(&section),
-            "docs/src/custom-workloads.md must end with the output of \
-             `glomers doc workload-file | sed 's/^#/##/'`"
+            read("workload-file") == workload_file_page(),
+            "docs/src/workload-file.md is out of date; run `glomers doc workload-file > \
+             docs/src/workload-file.md`"
         );
     }
 }

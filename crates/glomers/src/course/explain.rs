@@ -1,5 +1,6 @@
 //! `glomers explain`: the guarantees of the services and the effects of the faults, with examples,
-//! as in `glomers explain seq-kv`. Workloads, anomalies and consistency models have pages, too.
+//! as in `glomers explain seq-kv`. Workloads, anomalies, consistency models and the terms of
+//! reports have pages, too.
 //!
 //! The examples are not canned. Each is run on the real service with a fixed seed whenever the page
 //! is printed, and every reply that a linearizable service could not have sent is marked.
@@ -7,9 +8,11 @@
 pub(crate) mod consistency;
 mod scene;
 mod services;
+pub(crate) mod terms;
 
 use std::fmt::Write as _;
 
+use glomers_workbench::plan::settings::Setting;
 use glomers_workbench::run::nemeses;
 use glomers_workbench::workloads;
 
@@ -35,7 +38,8 @@ pub fn contents() -> String {
     }
     page.push_str(
         "\nTOPIC can also be a workload (broadcast), a challenge (3c), an anomaly (G1b,\n\
-         lost-write) or a consistency model (read-committed).\n",
+         lost-write), a consistency model (read-committed), or a term of a report\n\
+         (interrupted, lost-redundancy).\n",
     );
     page
 }
@@ -45,6 +49,7 @@ pub fn contents() -> String {
 pub fn workload(name: &str) -> Option<String> {
     let workload = workloads::find(name)?;
     let mut page = markdown::plain(&doc::workload_section(workload)) + "\n";
+    write_options(workload.settings, &mut page);
     let mut challenges =
         challenges::course().filter(|challenge| challenge.workload() == name).peekable();
     if challenges.peek().is_some() {
@@ -66,17 +71,21 @@ pub fn page(topic: &str) -> Option<String> {
         None => {
             let fault = nemeses::find(name)?;
             let _ = write!(page, "\n{}\n", wrap::paragraphs(fault.explanation));
-            if !fault.settings.is_empty() {
-                page.push_str("\nOptions:\n");
-            }
-            for setting in fault.settings {
-                let option = format!("--{} {}", setting.name, setting.value_name());
-                let doc = wrap::lines(setting.doc, "      ", "      ");
-                let _ = writeln!(page, "  {option}\n{doc}\n      [default: {}]", setting.default);
-            }
+            write_options(fault.settings, &mut page);
         }
     }
     Some(page)
+}
+
+fn write_options(settings: &[&Setting], page: &mut String) {
+    if !settings.is_empty() {
+        page.push_str("\nOptions:\n");
+    }
+    for setting in settings {
+        let option = format!("--{} {}", setting.name, setting.value_name());
+        let doc = wrap::lines(setting.doc, "      ", "      ");
+        let _ = writeln!(page, "  {option}\n{doc}\n      [default: {}]", setting.default);
+    }
 }
 
 #[cfg(test)]
@@ -118,5 +127,6 @@ mod tests {
             broadcast.contains("\n\ntopology\n\n") && broadcast.contains("glomers explain 3e"),
             "{broadcast}"
         );
+        assert!(broadcast.contains("--topology NAME"), "{broadcast}");
     }
 }

@@ -37,3 +37,7 @@ pub fn playground(
 ) -> Result<(), ServeError> {
     Err(ServeError::NoNetwork)
 }
+
+pub(crate) fn has_playground() -> bool {
+    false
+}

@@ -113,6 +113,11 @@ pub fn playground(
     listen(site::router(site, allowed_hosts), address, ready)
 }
 
+/// Whether [`playground`] has files to serve.
+pub(crate) fn has_playground() -> bool {
+    site::Site::find().is_some()
+}
+
 fn listen(
     router: Router,
     address: SocketAddr,

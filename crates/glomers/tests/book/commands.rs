@@ -10,7 +10,7 @@ use std::{fs, thread};
 use regex::Regex;
 
 use super::pages::Page;
-use crate::support::{Sandbox, build, compile, program};
+use crate::support::{Sandbox, build, program};
 
 /// Substrings of the commands that are not run here, each with the reason.
 const NOT_RUN: [(&str, &str); 2] = [
@@ -19,7 +19,7 @@ const NOT_RUN: [(&str, &str); 2] = [
 ];
 
 /// Replacements that make a command quicker or deterministic.
-const SHORTER: [(&str, &str); 15] = [
+const SHORTER: [(&str, &str); 14] = [
     // These two programs are built with the tests.
     ("cargo build -p first-steps", r#"mkdir target && ln -s "$PROGRAMS" target/debug"#),
     ("cargo run --", r#""$PROGRAMS/examples/lock""#),
@@ -37,8 +37,10 @@ const SHORTER: [(&str, &str); 15] = [
         "--time-limit 5 --seeds 0..100",
         "--time-limit 2 --recovery-time 1 --node-count 2 --rate 20 --seeds 0..2",
     ),
-    ("--seeds 0..40 --shard", "--seeds 0..4 --shard"),
-    ("glomers sweep --budget 10m", "glomers sweep --budget 10m --strategy points --seeds 0..2"),
+    (
+        "--seeds 0..40 --shard",
+        "--node-count 2 --time-limit 2 --recovery-time 1 --seeds 0..4 --shard",
+    ),
     (
         "unsynced-lost --seeds 0..1000",
         "unsynced-lost --seeds 0..1 --node-count 3 --time-limit 4 --rate 10 --recovery-time 2",
@@ -126,10 +128,7 @@ pub(crate) fn check(pages: &[Page]) -> usize {
 fn run(commands: &[String]) -> Vec<Output> {
     let sandbox = Sandbox::new();
     prepare(sandbox.path());
-    if commands.iter().any(|command| command == "cd ../bank") {
-        prepare_bank(&sandbox);
-    }
-    if commands.iter().any(|command| command == "cd ../shop") {
+    if commands.iter().any(|command| command == "glomers init") {
         prepare_shop(&sandbox);
     }
     if commands.iter().any(|command| command.contains("server.py")) {
@@ -173,10 +172,10 @@ fn run(commands: &[String]) -> Vec<Output> {
 impl Step<'_> {
     /// How the output or the exit status differs from the page, if it does.
     fn mismatch(&self, Output { text, status }: &Output, page: &Path) -> Option<String> {
-        // As in `1 invalid`, but not `0 invalid`. A regression test `fails` instead, and JUnit
-        // counts `failures`.
-        let verdict =
-            Regex::new(r#"(?i)(^|[^0] +)invalid|^fails | failures="[1-9]"#).expect("an expression");
+        // As in `1 invalid`, but not `0 invalid`. A regression test `fails` instead, JUnit counts
+        // `failures`, and a finding may need review.
+        let verdict = Regex::new(r#"(?i)(^|[^0] +)invalid|^fails | failures="[1-9]|needs review"#)
+            .expect("an expression");
         let expects_failure = self.shown.iter().any(|line| verdict.is_match(line));
         let matches = (status != "0") == expects_failure && pattern(&self.shown).is_match(text);
         (!matches).then(|| {
@@ -254,15 +253,6 @@ fn prepare_rust(sandbox: &Sandbox) {
     sandbox.write("edits/Cargo.lock", include_str!("../../../../Cargo.lock"));
 }
 
-/// Creates the reader's own service, with one bug and one harmless error that needs review.
-fn prepare_bank(sandbox: &Sandbox) {
-    let traits = r#"#define TRAITS "retries-resets apologizes""#;
-    sandbox.write("bank/bank.c", format!("{traits}\n{}", include_str!("../nodes/bank.c")));
-    sandbox.write("bank/shop.h", include_str!("../nodes/shop.h"));
-    sandbox.write("bank/cluster.toml", include_str!("bank.toml"));
-    compile(&sandbox.path().join("bank"), "cc -w -o bank bank.c");
-}
-
 /// Creates the reader's own server, with its client and its cluster file.
 fn prepare_server(sandbox: &Sandbox) {
     sandbox.write("server.py", include_str!("../../../../docs/src/own-server/server.py"));
@@ -277,11 +267,11 @@ fn prepare_shop(sandbox: &Sandbox) {
         with psycopg2.connect(os.environ['DATABASE_URL']) as db:\n        \
         db.cursor().execute('insert into orders default values')\n";
     let services = "services: {db: {image: 'postgres:17'}, mail: {image: mailcatcher}}";
-    sandbox.write("shop/compose.yaml", services);
-    sandbox.write("shop/.env", "DATABASE_URL=postgres://postgres@localhost");
-    sandbox.write("shop/schema.sql", "create table orders (id serial);");
-    sandbox.write("shop/pytest.ini", "");
-    sandbox.write("shop/tests/test_orders.py", SUITE);
+    sandbox.write("compose.yaml", services);
+    sandbox.write(".env", "DATABASE_URL=postgres://postgres@localhost");
+    sandbox.write("schema.sql", "create table orders (id serial);");
+    sandbox.write("pytest.ini", "");
+    sandbox.write("tests/test_orders.py", SUITE);
 }
 
 /// The lines of a page that call `glomers` in a block that is not run. In a `text` block, only a

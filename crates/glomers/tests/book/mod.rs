@@ -78,8 +78,9 @@ fn every_chapter_is_in_the_contents() {
 fn every_command_of_a_guide_is_in_a_block_that_is_run() {
     let book = root().join("docs/src");
     let contents = fs::read_to_string(book.join("SUMMARY.md")).expect("the page is there");
-    let guides = contents.split("\n# ").find(|part| part.starts_with("Guides\n"));
-    let lines = guides.expect("the book has guides").lines();
+    let (_, guides) = contents.split_once("\n# Learn\n").expect("the book has guides");
+    let (guides, _) = guides.split_once("\n# Reference\n").expect("a reference follows them");
+    let lines = guides.lines();
     let names: Vec<&str> =
         lines.filter_map(|line| line.split_once("](")?.1.strip_suffix(')')).collect();
     assert!(names.len() > 10, "only {} guides were found", names.len());
@@ -212,7 +213,8 @@ fn every_command_on_the_backup_does_what_the_page_says() {
 }
 
 fn needs_postgresql(page: &Page) -> bool {
-    page.path.ends_with("own-service.md") || page.path.ends_with("timeline.md")
+    let names = ["own-service.md", "your-project.md", "logs.md", "accepting.md"];
+    names.iter().any(|name| page.path.ends_with(name))
 }
 
 fn needs_redis(page: &Page) -> bool {

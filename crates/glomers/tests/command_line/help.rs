@@ -27,6 +27,18 @@ fn without_arguments_one_screen_names_every_command() {
 }
 
 #[test]
+fn the_help_of_a_sweep_describes_only_its_main_options() {
+    let help = Sandbox::new().glomers("sweep --help").stdout;
+    let (described, named) = help.split_once("Options of single").expect("it names the others");
+    for heading in ["Options:", "Workloads:", "Network and faults:", "CI:"] {
+        assert!(described.lines().any(|line| line == heading), "no {heading} in:\n{help}");
+    }
+    for option in ["--nemesis-loss-probability", "--topology", "--nodes-file"] {
+        assert!(!described.contains(option) && named.contains(option), "{option}:\n{help}");
+    }
+}
+
+#[test]
 fn the_manual_covers_every_command_and_option() {
     let sandbox = Sandbox::new();
     sandbox.glomers("man man").expect_code(0);

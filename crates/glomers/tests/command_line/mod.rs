@@ -20,12 +20,19 @@ fn echo_test(options: &str) -> String {
 
 /// The commands that a help page lists.
 fn subcommands(help: &str) -> Vec<&str> {
-    let sections = help.split("\n\n").filter(|section| !section.starts_with("Options"));
-    let has_commands =
-        help.lines().any(|line| line.starts_with("Usage:") && line.ends_with("<COMMAND>"));
-    let rows = sections.filter(|_| has_commands).flat_map(str::lines);
-    let names = rows.filter_map(|row| row.strip_prefix("  ")?.split(' ').next());
-    names.filter(|name| !name.is_empty() && *name != "help").collect()
+    if !help.lines().any(|line| line.starts_with("Usage:") && line.ends_with("<COMMAND>")) {
+        return Vec::new();
+    }
+    let mut names = Vec::new();
+    for section in help.split("\n\n").filter(|section| !section.starts_with("Options")) {
+        if let Some(others) = section.strip_prefix("Other commands:") {
+            names.extend(others.split(',').map(str::trim));
+        } else {
+            names.extend(section.lines().filter_map(|it| it.strip_prefix("  ")?.split(' ').next()));
+        }
+    }
+    names.retain(|name| !name.is_empty() && *name != "help");
+    names
 }
 
 fn json(ended: &Ended) -> serde_json::Value {

@@ -115,10 +115,19 @@ fn help_pages(sandbox: &Sandbox, command: &str) -> BTreeMap<String, String> {
 
 #[test]
 fn every_option_in_a_help_page_has_an_example() {
-    let pages = help_pages(&Sandbox::new(), "");
+    let sandbox = Sandbox::new();
+    let mut pages = help_pages(&sandbox, "");
+    pages.extend(help_pages(&sandbox, "playground"));
     assert!(pages.len() > 20, "only {} commands were found", pages.len());
     for (command, help) in pages {
-        let mut offered = listed(&help, r"(?m)^ {2,6}(?:-\w, )?(--[a-z-]+)");
+        let mut offered = BTreeSet::new();
+        for section in help.split("\n\n") {
+            match section.split_once("):\n").filter(|_| section.starts_with("Options of ")) {
+                Some((_, names)) => offered.extend(listed(names, "(--[a-z-]+)")),
+                None if section.starts_with("Accepted for compatibility") => {}
+                None => offered.extend(listed(section, r"(?m)^ {2,6}(?:-\w, )?(--[a-z-]+)")),
+            }
+        }
         assert!(offered.remove("--help"), "no option was found in:\n{help}");
         let examples = examples(&command);
         let covered = examples.iter().map(|example| example.name().to_owned()).collect();
@@ -266,13 +275,18 @@ commands! {
 fn the_options_of_servers_have_an_effect() {
     let sandbox = Sandbox::new();
     sandbox.write("other/echo/20260101T000000.000Z/run.json", "{}");
-    // A playground is looked for beside the program.
-    sandbox.write("playground/cell.html", "");
-    sandbox.write("playground/index.html", "20260101T000000.000Z");
     let copied = sandbox.path().join("glomers");
     if fs::hard_link(workbench_program(), &copied).is_err() {
         copy(workbench_program(), &copied);
     }
+
+    // A playground is looked for beside the program, and only offered if there is one.
+    let help = || sandbox.run(&mut sandbox.workbench(&copied, "--help")).stdout;
+    assert!(!help().contains("playground"));
+    sandbox.write("playground/cell.html", "");
+    sandbox.write("playground/index.html", "20260101T000000.000Z");
+    assert!(help().contains("playground"));
+
     for command in ["serve --store other", "playground"] {
         let line = format!("{command} --port 0 --host 127.0.0.2 --allow-host lab.test");
         let server = Server::of(sandbox.workbench(&copied, line));

@@ -252,7 +252,7 @@ fn the_mark_of_the_guide_makes_a_call_of_rack_an_operation() {
     const SUITE: &str = "APP = GlomersMark.new(->(_) { add('first') && add('second') && [200] })\n\
         class RackTest < Minitest::Test\n\
         def test_pay = assert APP.call('REQUEST_METHOD' => 'POST', 'PATH_INFO' => '/pay')\nend";
-    let guide = include_str!("../../../../docs/src/own-service.md");
+    let guide = include_str!("../../../../docs/src/direct-calls.md");
     let (_, rest) = guide.split_once("```ruby").expect("the guide has the listing");
     let (mark, _) = rest.split_once("```").expect("it ends");
 

@@ -11,20 +11,20 @@ use crate::cli::args::{Sources, values, words};
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
-use crate::course::explain::consistency;
+use crate::course::explain::{consistency, terms};
 use crate::course::{challenges, explain};
 
 /// The options of `glomers explain`.
 #[derive(Debug, Args)]
 pub(crate) struct ExplainArguments {
-    /// A built-in service, fault, workload, challenge (3c), anomaly (G1b) or consistency model.
-    /// Omit it to list the built-in services and the faults.
+    /// A term of a report (interrupted), a built-in service, fault, workload, challenge (3c),
+    /// anomaly (G1b) or consistency model. Omit it to list the built-in services and the faults.
     #[arg(value_name = "TOPIC", value_parser = Topic(values::Name::new(topics())))]
     topic: Option<String>,
 }
 
-/// Accepts the listed topics, and also anomalies and consistency models, which are too many to
-/// list.
+/// Accepts the listed topics, and also terms, anomalies and consistency models, which are too many
+/// to list.
 #[derive(Clone)]
 struct Topic(values::Name);
 
@@ -38,7 +38,7 @@ impl TypedValueParser for Topic {
         value: &OsStr,
     ) -> Result<String, clap::Error> {
         self.0.parse_ref(command, argument, value).or_else(|error| {
-            let topic = value.to_str().filter(|topic| consistency::page(topic).is_some());
+            let topic = value.to_str().filter(|topic| !pages(topic).is_empty());
             topic.map(str::to_owned).ok_or(error)
         })
     }
@@ -48,8 +48,13 @@ impl TypedValueParser for Topic {
     }
 }
 
-/// The listed topics. If a service and a workload share a name, the workload is only in
-/// `glomers doc`.
+/// A page for each meaning of a topic. For example, `lin-kv` is a built-in service and a workload.
+fn pages(topic: &str) -> Vec<String> {
+    let definition = consistency::page(topic).or_else(|| terms::page(topic));
+    [explain::page(topic), explain::workload(topic), definition].into_iter().flatten().collect()
+}
+
+/// The listed topics.
 fn topics() -> Vec<PossibleValue> {
     let mut names: Vec<&str> = explain::topics().map(|(name, _)| name).collect();
     for workload in workloads::names() {
@@ -67,12 +72,9 @@ impl ExplainArguments {
     pub(crate) fn run(self, sources: &Sources) -> Result<ExitStatus, CliError> {
         let page = match self.topic.as_deref() {
             None => explain::contents(),
-            Some(topic) => match explain::page(topic)
-                .or_else(|| explain::workload(topic))
-                .or_else(|| consistency::page(topic))
-            {
-                Some(page) => page,
-                None => challenge::explanation(words::challenge(topic)?, &sources.project_store),
+            Some(topic) => match pages(topic).as_slice() {
+                [] => challenge::explanation(words::challenge(topic)?, &sources.project_store),
+                pages => pages.join("\n"),
             },
         };
         output::print(&format!("{page}\n"))?;

@@ -39,8 +39,8 @@ pub(crate) struct LogsArguments {
     #[arg(long)]
     traffic: bool,
 
-    /// Mark what differs from the same run without faults. A row with + is added, and a row with -
-    /// did not happen.
+    /// Mark what differs from the same run without faults. A line with + is added, and a line
+    /// with - did not happen.
     #[arg(long)]
     compare: bool,
 
@@ -52,7 +52,7 @@ pub(crate) struct LogsArguments {
     #[arg(long, value_name = "TIME", value_parser = values::seconds)]
     until: Option<Duration>,
 
-    /// Show only this many of each host's last rows.
+    /// Show only this many of each host's last lines.
     #[arg(short = 'n', long, value_name = "NUMBER", default_value = "all", value_parser = tail)]
     tail: u64,
 
@@ -209,5 +209,5 @@ fn is_named(host: &NodeId, name: &str) -> bool {
 
 fn tail(text: &str) -> Result<u64, String> {
     let number = if text == "all" { Ok(u64::MAX) } else { text.parse() };
-    number.map_err(|_| "expected a number of rows, or `all`".to_owned())
+    number.map_err(|_| "expected a number of lines, or `all`".to_owned())
 }

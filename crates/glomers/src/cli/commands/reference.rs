@@ -9,12 +9,11 @@ use std::path::PathBuf;
 use anstyle::Style;
 use clap::builder::PossibleValue;
 use clap::{Arg, Args, Command};
-use glomers_workbench::run::registry;
 
 use crate::cli::args::workload;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
-use crate::cli::help;
+use crate::cli::help::{self, Niche};
 use crate::cli::terminal::output;
 use crate::course::{book, doc};
 use crate::text::markdown;
@@ -22,9 +21,9 @@ use crate::text::markdown;
 /// The options of `glomers doc`.
 #[derive(Debug, Args)]
 pub(crate) struct DocArguments {
-    /// Page or section to print, such as `getting-started`, `commands` or `python`.
-    #[arg(default_value = "protocol")]
-    page: String,
+    /// Page or section to print, such as `getting-started`, `commands` or `python`. Omit it to list
+    /// the pages.
+    page: Option<String>,
 
     /// Print the protocol of the workload that this file defines.
     #[arg(long, value_name = "FILE", conflicts_with = "page")]
@@ -51,10 +50,11 @@ const ENVIRONMENT: [(&str, &str); 4] = [
 
 impl DocArguments {
     pub(crate) fn run(self, command_line: &Command) -> Result<ExitStatus, CliError> {
-        let mut page = match (&self.workload_file, self.page.as_str()) {
+        let mut page = match (&self.workload_file, self.page.as_deref()) {
             (Some(path), _) => doc::workload_section(workload::read(path)?.0),
-            (None, "commands" | "reference") => reference_page(command_line),
-            (None, name) => book::page(name).map_err(CliError::Arguments)?,
+            (None, None) => book::contents(),
+            (None, Some("commands" | "reference")) => reference_page(command_line),
+            (None, Some(name)) => book::page(name).map_err(CliError::Arguments)?,
         };
         // A pipe or a file gets the Markdown itself.
         if let Some(columns) = output::columns(&io::stdout()) {
@@ -68,7 +68,7 @@ impl DocArguments {
 /// Every command with its options, in Markdown.
 fn reference_page(command_line: &Command) -> String {
     let mut page = "# Commands\n\n\
-         `glomers COMMAND --help` prints the same descriptions, and `-h` a summary.\n\n\
+         `glomers COMMAND --help` prints most of these descriptions, and `-h` a summary.\n\n\
          ## Exit statuses\n\n\
          | status | meaning |\n\
          |---|---|\n"
@@ -94,7 +94,7 @@ fn reference_page(command_line: &Command) -> String {
     );
     let test = command_line.find_subcommand("test").expect("there is such a command");
     let mut homes = test.get_arguments().map(|option| (row(option), "test".to_owned())).collect();
-    for command in help::groups(command_line).into_iter().flat_map(|(_, commands)| commands) {
+    for command in help::commands(command_line) {
         page.push_str(&section(command, command.get_name(), test, &mut homes));
     }
     page
@@ -133,7 +133,8 @@ fn section(
             && !matches!(option.get_long(), Some("format" | "quiet" | "seed"))
     };
     let is_shown = |argument: &&Arg| {
-        !argument.is_hide_set() && !is_repeated(argument) && !belongs_to_a_fault(argument)
+        let belongs_to_a_fault = Niche::of(argument) == Some(Niche::Fault);
+        !argument.is_hide_set() && !is_repeated(argument) && !belongs_to_a_fault
     };
     let mut rows = String::new();
     let mut shared: BTreeMap<String, Vec<String>> = BTreeMap::new();
@@ -160,12 +161,6 @@ fn section(
         text.push_str(&section(part, &format!("{title} {}", part.get_name()), test, homes));
     }
     text
-}
-
-/// Whether an option is a setting of one fault, such as `--nemesis-loss-probability`.
-fn belongs_to_a_fault(option: &Arg) -> bool {
-    let name = option.get_id().as_str();
-    name.starts_with("nemesis-") && !registry::owners(name).is_empty()
 }
 
 fn row(argument: &Arg) -> String {

@@ -134,7 +134,7 @@ impl PageRows {
 
     fn with_header(&self, Body { mut text, focus, is_cut }: Body) -> String {
         let cut =
-            is_cut.then_some("Not all rows fit into this page. `glomers logs` prints them all.");
+            is_cut.then_some("Not all lines fit into this page. `glomers logs` prints them all.");
         let header = json!({
             "hosts": Vec::from_iter(self.timeline.hosts().iter().map(|host| escape(host.as_str()))),
             "notes": Vec::from_iter(self.notes.iter().map(String::as_str).chain(cut)),

@@ -1,4 +1,4 @@
-//! Models which of a program's data would survive a power failure. `docs/src/faults.md` states the
+//! Models which of a program's data would survive a power failure. `docs/src/disks.md` states the
 //! model, which follows `fsync(2)`, `open(2)`, `msync(2)` and the kernel's default `vm` settings.
 //! It samples one state per failure, whereas ALICE (OSDI 2014) enumerates them for a weaker model.
 //!

@@ -122,19 +122,19 @@ impl Gap {
         let (subject, reason) = match self {
             Self::NoState => ("the data", "no host has the key `state`"),
             Self::ConstantState => ("the data", "`state` shows none of the test's writes"),
-            Self::StateFailed => ("a store's data", "its `state` failed, or its host was down"),
+            Self::StateFailed => ("a database", "its `state` failed, or its host was down"),
             Self::Diverged => ("the data", "the run does not repeat"),
             Self::NotRepeated => ("the data", "the fault does not occur if the test is held"),
             Self::NoReference => ("the data", "the run has several faults or executions at once"),
             Self::NoOperation => ("the data", "the test had sent no request yet, or never ended"),
-            Self::Fixture => ("the data", "the fault met the test's own request to a store"),
+            Self::Fixture => ("the data", "the fault met the test's own request to a database"),
             Self::TestWentOn => {
                 ("the data", "the test got no reply from its own host, so it can't be held")
             }
             Self::OtherWork => ("the data", "the test sent other writes while it retried"),
-            Self::Forgetful => ("a store's data", "it restarted, and is volatile or has no files"),
+            Self::Forgetful => ("a database", "it restarted, and is volatile or has no files"),
             Self::DirectCall => {
-                ("half-done work and wrong values", "the test calls the store itself")
+                ("half-done work and wrong values", "the test calls the database itself")
             }
             Self::ConcurrentRequests => {
                 ("all but repeated writes", "the test had several requests in flight")

@@ -6,6 +6,15 @@
 //!
 //! The protocol is recognized by the first write. If it is not known, or a later message is
 //! unreadable, the framer has no steps, and its users take the server's next write as the reply.
+//!
+//! These messages complete a reply, unless an error precedes them:
+//!
+//! - HTTP: the final status. 5xx, 408, 429 and a stream that the server resets are errors.
+//! - gRPC: the first message, or the trailers. `CANCELLED`, `ABORTED` and each status that stands
+//!   for 5xx or 429 are errors.
+//! - PostgreSQL: `ReadyForQuery`, or the last message for which the client waits.
+//! - MySQL and MariaDB: the end of the last result.
+//! - Redis: the value for the last command of a write. An error inside `EXEC` counts too.
 
 mod hpack;
 mod http1;

@@ -4,6 +4,10 @@
 //! service has had time to recover, `state` must print what it prints after that operation without
 //! the fault. If the operation has failed, the data from before it is right too.
 //!
+//! The service first gets two virtual minutes. A difference that remains gets three more, unless
+//! its records expire meanwhile. Damage by a worker is reported for the request that gave it the
+//! job.
+//!
 //! - `operation`: where to hold the test; `encounter`: what the test has seen until then;
 //! - `readings`: the replays that read the data; `examination`: which ones a fault needs;
 //! - `records` and `values`: the format of the data; `data`: two readings, subtracted;

@@ -49,6 +49,10 @@ impl Doubt {
 
     /// What reports and pages call the doubt with this [name](Self::name).
     pub fn label(name: &str) -> &str {
-        if name == "excused" { CaseVerdict::Interrupted.name() } else { name }
+        match name {
+            "excused" => CaseVerdict::Interrupted.name(),
+            "late" => "recovered slowly",
+            _ => name,
+        }
     }
 }

@@ -88,7 +88,8 @@ impl Effects {
             by_reason.entry(row.reason.as_deref()).or_default().push(&row.name);
         }
         let groups = by_reason.iter().map(|(reason, names)| {
-            format!("{} ({})", list(names, names.len()), reason.unwrap_or("too few seeds"))
+            let reason = reason.unwrap_or("the sweep ended first");
+            format!("{} ({reason})", list(names, names.len()))
         });
         (!by_reason.is_empty()).then(|| format!("Not tried: {}.", joined(groups, "; ")))
     }

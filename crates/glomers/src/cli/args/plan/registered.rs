@@ -111,7 +111,6 @@ impl Args for RegisteredArguments {
                     .long(setting.name)
                     .value_name(setting.value_name())
                     .help(help)
-                    .help_heading("Workload and fault options")
                     .value_parser(|value: &str| Ok::<_, String>(value.to_owned())),
             );
         }
@@ -119,8 +118,7 @@ impl Args for RegisteredArguments {
             Arg::new(TXN)
                 .long(TXN)
                 .action(ArgAction::SetTrue)
-                .help("Also send transactions of up to --max-txn-length operations [kafka]")
-                .help_heading("Workload and fault options"),
+                .help("Also send transactions of up to --max-txn-length operations [kafka]"),
         )
     }
 

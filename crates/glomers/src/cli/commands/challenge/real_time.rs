@@ -1,4 +1,8 @@
 //! The steps of a challenge as runs in real time, which execute [together](super::together).
+//!
+//! A test that has missed a target while the CPUs were crowded is repeated alone. A run of the
+//! search that lacks values while its nodes still exchange messages is repeated with a long
+//! recovery, since a correct node may be slow.
 
 use std::fs;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -359,7 +359,7 @@ impl<'a> Summary<'a> {
     /// Saves the rows of these seeds for `glomers accept`.
     pub(crate) fn offer_rows(&mut self, cluster: PathBuf, seeds: Range<u64>, store: &Path) {
         if let Err(error) = LatestRows::new(cluster, seeds, self.cases.rows.clone()).write(store) {
-            return output::note(&format!("warning: can't save the sweep's rows: {error}"));
+            return output::note(&format!("warning: can't save the sweep's findings: {error}"));
         }
         let option =
             (store != Path::new(DEFAULT_STORE)).then(|| format!(" --store {}", shell::path(store)));
@@ -370,7 +370,7 @@ impl<'a> Summary<'a> {
     /// and each numbers its own rows.
     pub(super) fn withhold_rows(&mut self, store: &Path) {
         if let Err(error) = LatestRows::forget(store) {
-            output::note(&format!("warning: can't remove an earlier sweep's rows: {error}"));
+            output::note(&format!("warning: can't remove an earlier sweep's findings: {error}"));
         }
         self.accept = Some("merge the shards, and then accept the finding".to_owned());
     }

@@ -1,5 +1,8 @@
 //! Reads the output of Go's tests, line by line: with `-test.v`, without it, or from `test2json`.
 //!
+//! Go prints `t.Log` and `t.Error` alike. So in a failed case, every entry after the fault counts
+//! as an error, except entries that passing cases also print.
+//!
 //! - `entries`: what a case has logged;
 //! - `test`: a test with its subtests, and which of them count as cases.
 

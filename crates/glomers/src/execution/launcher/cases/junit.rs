@@ -1,5 +1,8 @@
 //! Reads the results that an execution has written in JUnit XML.
 //!
+//! The file shows when a case ran only if the case has a `timestamp`, or if pytest or jest-junit
+//! ran the cases one after another, under their default suite name.
+//!
 //! - `times`: when each case ran.
 
 mod times;

@@ -206,7 +206,7 @@ impl Sections {
             let deflated = deflate(rows.encode(&nearest).as_bytes());
             if deflated.len() <= self.share(0.9) || nearest.rows.is_empty() {
                 self.add("rows", &deflated);
-                self.note_of("rows of logs and traffic", nearest.rows.len(), nearest.total);
+                self.note_of("lines of logs and traffic", nearest.rows.len(), nearest.total);
                 return Ok(());
             }
             nearest.halve();

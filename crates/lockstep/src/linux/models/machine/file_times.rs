@@ -3,6 +3,10 @@
 //! One time for all files would keep `make` from rebuilding anything. So the files keep their
 //! order, but are only nanoseconds apart. Files that were written in one *burst*, as by a checkout,
 //! have the same time, because their order is an accident.
+//!
+//! A program that uses the nanoseconds, as some ETags do, still depends on the order of the user's
+//! edits. Files keep their real times outside the project, in a very large project, and for the
+//! nodes of `--bin`, whose changes to the project outlast the run.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;

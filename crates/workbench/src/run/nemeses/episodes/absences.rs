@@ -3,6 +3,11 @@
 //! A replica that has stopped replicating may still forward its clients' requests, so only the
 //! absence of a peer reveals it. This module only causes the absences. The verdict on them
 //! follows from the history, so a replay has the same finding.
+//!
+//! The probe notes the hosts without which a fresh cluster still serves writes. If writes stop when
+//! a seed cuts off such a host, the host returns, and the cluster gets a long calm period. Only a
+//! second, equally long absence without a write is evidence. The check ends early if writes fail
+//! even with all hosts present.
 
 use std::collections::VecDeque;
 

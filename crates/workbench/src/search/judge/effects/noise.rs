@@ -1,4 +1,20 @@
 //! What differs between runs without faults, and so says nothing about a fault.
+//!
+//! These differences are noise:
+//!
+//! - a time that lies within the run, or has moved by less than the run has lasted;
+//! - a generated value, which differs in a run with another seed and clock;
+//! - a number from a sequence: a second execution writes another value, where both began alike;
+//! - a heartbeat: a number, a time or a generated value that also changes while the service idles.
+//!
+//! A generated field still counts if it is empty or zero, if its update is missing, if a value
+//! changes that the operation usually leaves alone, or if the operation has added the same amount
+//! to a number twice. A heartbeat counts only in that last case, and so does a time, if that amount
+//! is at least 30 s.
+//!
+//! A value that follows from the test's random input, such as a total, is compared exactly. It is
+//! treated as generated if the test sends other bytes under the fault, or if the test's host also
+//! serves requests.
 
 use std::collections::BTreeSet;
 
