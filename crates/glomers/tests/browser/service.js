@@ -4,7 +4,7 @@ const part = (name) => document.querySelector(`[data-part=${name}]`);
 const lines = (selector = "") => [...part("log-lines").querySelectorAll(`.line${selector}`)];
 const selected = () => lines("[aria-selected=true]")[0];
 const press = (key) => document.activeElement.dispatchEvent(new KeyboardEvent("keydown", { key, bubbles: true }));
-const isUnfiltered = () => /^([\d,]+) of \1 rows$/.test(part("log-count").textContent);
+const isUnfiltered = () => /^([\d,]+) of \1 lines$/.test(part("log-count").textContent);
 const frame = () => new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)));
 const FAULTS = ".is-fault, .is-recovery";
 

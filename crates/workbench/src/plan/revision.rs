@@ -131,6 +131,8 @@ impl Behavior {
     pub(crate) const STALE_COMMITS: Self = Self::since(8);
     /// If the client of a cluster file gives up on a request, its error is no reply of the server.
     pub(crate) const CLIENT_TIMEOUTS: Self = Self::since(8);
+    /// Nodes are down only if requests still fail near the end of the recovery time.
+    pub(crate) const FULL_RECOVERY_TIME: Self = Self::since(8);
 
     const fn since(revision: u32) -> Self {
         assert!(revision <= LATEST, "new plans must have every behavior");

@@ -18,11 +18,11 @@ use glomers_check::{Finding, FindingKind, Operation, OperationKind, Validity, Va
 use glomers_node::Time;
 use glomers_protocol::{ErrorCode, NodeId};
 
-use self::functions::Functions;
+use self::functions::{Functions, Lapse};
 use self::outages::WriteOutages;
 use super::phase::Phase;
 use super::run_facts::is_local;
-use crate::plan::{KillStorage, Plan};
+use crate::plan::{Behavior, KillStorage, Plan};
 use crate::text::{count, excerpt, grouped};
 use crate::workloads::clients::{Relay, ReplyLog, is_timeout};
 use crate::workloads::generator::LAST;
@@ -145,8 +145,10 @@ impl Recovery {
             self.functions.observe_served(operation, phase.node(thread));
         } else if is_counted && !phase.is_final {
             let waited = Duration::from_nanos(operation.time_ns.saturating_sub(invoked_ns));
+            // A follower that serves other functions may refuse this one with any text.
+            let code = error_code(operation);
             let is_unanswered = is_timeout(operation)
-                || relay.has_given_up(error_code(operation), error_text(operation), waited);
+                || !code.is_definite() && relay.has_given_up(code, error_text(operation), waited);
             self.functions.observe_failure(operation, phase.node(thread), is_unanswered);
         }
     }
@@ -181,9 +183,17 @@ impl Recovery {
         }
         let is_required = !plan.liveness.is_zero();
         let failed = self.counted.timed_out + self.counted.errors;
-        let violation = (self.cluster_is_down(is_required, phase, replies))
+        // A shrink may remove the last operations, so the calm period alone proves no wait.
+        let has_waited = match phase.fault_changed_at {
+            Some(_) if is_required && !plan.has(Behavior::FULL_RECOVERY_TIME) => true,
+            Some(_) => self.is_past_recovery(phase, self.counted.last_failure_ns),
+            None => is_required,
+        };
+        let lapses = self.lapses(phase, replies);
+        let is_overdue = |lapse: &&Lapse<'_>| self.is_past_recovery(phase, lapse.last_failure_ns());
+        let violation = (self.cluster_is_down(is_required, phase, replies).filter(|_| has_waited))
             .or_else(|| self.hang(phase, replies))
-            .or_else(|| self.lapse(is_required, phase, replies))
+            .or_else(|| lapses.iter().find(is_overdue).map(Lapse::finding))
             .or_else(|| self.outages.as_ref()?.lost_redundancy(replies));
         let slow_recovery = self.outages.as_ref().and_then(|it| it.slow_recovery(replies));
         // A replay lists its operations, and a shrunk one may have none after the faults.
@@ -220,7 +230,10 @@ impl Recovery {
                 );
                 (Validity::Unknown, Some(Finding::of(FindingKind::Recovery, sentence, [])))
             }
-            None => (Validity::Valid, None),
+            None => match lapses.first() {
+                Some(lapse) => (Validity::Unknown, Some(lapse.doubt())),
+                None => (Validity::Valid, None),
+            },
         };
         let entries = [("answered-count", self.counted.served), ("unanswered-count", failed)];
         Some(Verdict { findings: Vec::from_iter(finding), ..Verdict::new(validity, entries) })
@@ -247,12 +260,8 @@ impl Recovery {
         phase: &Phase,
         replies: &ReplyLog,
     ) -> Option<Finding> {
-        let Counted {
-            served, timed_out, errors, first_failure, last_failure_ns, first_error, ..
-        } = &self.counted;
+        let Counted { served, timed_out, errors, first_failure, first_error, .. } = &self.counted;
         let unserved = replies.unserved();
-        let is_permanent =
-            phase.fault_changed_at.is_some() && self.is_past_recovery(phase, *last_failure_ns);
         // A request that is served late resets the count of its node.
         let is_slow = unserved < *timed_out && (phase.is_final || *errors == 0);
         // Clients that wait for their timeouts invoke few operations, so unanswered requests from
@@ -261,7 +270,7 @@ impl Recovery {
             timed_out + errors > 1 && errors + unserved.max(*timed_out) >= MIN_FAILED;
         let is_excused =
             is_slow || (is_required && *timed_out == 0 && self.may_have_missed_the_leader());
-        if *served > 0 || is_excused || !has_evidence || !(is_required || is_permanent) {
+        if *served > 0 || is_excused || !has_evidence {
             return None;
         }
         let (all, grace_s) = (grouped(timed_out + errors), GRACE_PERIOD.as_secs());
@@ -275,7 +284,7 @@ impl Recovery {
         // The faults may have nothing to do with it, so the sentence begins with the last success.
         let stopped = match self.threads.iter().filter_map(|thread| thread.last_served_ns).max() {
             Some(at_ns) => {
-                format!("stopped serving requests at {}, and did not recover", seconds(at_ns))
+                format!("last served a request at {}, and did not recover", seconds(at_ns))
             }
             None => "never served a request".to_owned(),
         };
@@ -331,16 +340,12 @@ impl Recovery {
         replies.unanswered().find_map(hang_of)
     }
 
-    /// The finding for the first function that is no longer served, although others may be.
-    fn lapse(&self, is_required: bool, phase: &Phase, replies: &ReplyLog) -> Option<Finding> {
-        let healed_ns = phase.fault_changed_at?.as_ns();
-        let lapse =
-            self.functions.lapses(healed_ns, self.node_count).into_iter().find(|lapse| {
-                let is_overdue = self.is_past_recovery(phase, lapse.last_failure_ns())
-                    || is_required && lapse.node.is_none();
-                is_overdue && !replies.has_served_late(lapse.entries())
-            })?;
-        Some(lapse.finding(healed_ns))
+    /// The functions that are no longer served, although others may be.
+    fn lapses(&self, phase: &Phase, replies: &ReplyLog) -> Vec<Lapse<'_>> {
+        let Some(healed_at) = phase.fault_changed_at else { return Vec::new() };
+        let mut lapses = self.functions.lapses(healed_at.as_ns(), self.node_count);
+        lapses.retain(|lapse| !replies.has_served_late(lapse.entries()));
+        lapses
     }
 }
 

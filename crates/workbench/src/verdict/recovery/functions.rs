@@ -34,8 +34,9 @@ struct Failure {
 pub(super) struct Lapse<'a> {
     function: &'a Name,
     /// The node that hangs on it. `None` if it fails at all nodes.
-    pub(super) node: Option<&'a NodeId>,
+    node: Option<&'a NodeId>,
     last_served_ns: u64,
+    healed_ns: u64,
     failures: Vec<Failure>,
 }
 
@@ -68,15 +69,19 @@ impl Functions {
             let has_failed_everywhere =
                 nodes.values().filter(|it| !it.failures.is_empty()).count() == node_count;
             if has_failed_everywhere {
-                lapses.extend(Lapse::new(function, None, nodes.values()));
+                lapses.extend(Lapse::new(function, None, nodes.values(), healed_ns));
             }
             for (node, outcomes) in nodes {
                 if outcomes.failures.iter().all(|failure| failure.is_unanswered) {
-                    lapses.extend(Lapse::new(function, Some(node), [outcomes].into_iter()));
+                    lapses.extend(Lapse::new(
+                        function,
+                        Some(node),
+                        [outcomes].into_iter(),
+                        healed_ns,
+                    ));
                 }
             }
         }
-        lapses.retain(|it| it.last_served_ns < healed_ns && it.failures.len() as u64 >= MIN_FAILED);
         lapses
     }
 
@@ -86,16 +91,18 @@ impl Functions {
 }
 
 impl<'a> Lapse<'a> {
-    /// `None` if these nodes have never served the function.
+    /// `None` unless these outcomes show one.
     fn new<'b>(
         function: &'a Name,
         node: Option<&'a NodeId>,
         outcomes: impl Iterator<Item = &'b Outcomes> + Clone,
+        healed_ns: u64,
     ) -> Option<Self> {
         let last_served_ns = outcomes.clone().filter_map(|it| it.last_served_ns).max()?;
         let mut failures = Vec::from_iter(outcomes.flat_map(|it| it.failures.iter().copied()));
         failures.sort_by_key(|failure| failure.index);
-        Some(Self { function, node, last_served_ns, failures })
+        let is_lapse = last_served_ns < healed_ns && failures.len() as u64 >= MIN_FAILED;
+        is_lapse.then_some(Self { function, node, last_served_ns, healed_ns, failures })
     }
 
     /// The part of the history from its first failure to its last.
@@ -107,9 +114,19 @@ impl<'a> Lapse<'a> {
         self.last_failure().time_ns
     }
 
-    pub(super) fn finding(&self, healed_ns: u64) -> Finding {
+    /// The finding if its last failure is too early to prove anything.
+    pub(super) fn doubt(&self) -> Finding {
+        let sentence = format!(
+            "Recovery could not be checked: `{}` still failed at {}, and was not tried again.",
+            excerpt(self.function, 80),
+            seconds(self.last_failure_ns())
+        );
+        Finding::of(FindingKind::Recovery, sentence, [])
+    }
+
+    pub(super) fn finding(&self) -> Finding {
         let function = excerpt(self.function, 80);
-        let (served, healed) = (seconds(self.last_served_ns), seconds(healed_ns));
+        let (served, healed) = (seconds(self.last_served_ns), seconds(self.healed_ns));
         let requests = count(self.failures.len() as u64, "such request");
         let witness = [self.last_failure().index];
         let Some(node) = self.node else {

@@ -3,7 +3,8 @@
 //! If a replica loses a change, the next change of that key covers the loss. And the workload soon
 //! stops using a key, although a node may lose its value much later. So some keys are written only
 //! once, and after the faults, every key is read at every node. That ends the run, except in
-//! the seeds that wait for a later loss, and then read all keys again.
+//! the seeds that wait for a later loss, and then read all keys again. A cluster's run also goes on
+//! until each function that has failed at a node is served there.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -11,6 +12,7 @@ use std::time::Duration;
 use glomers_check::{Name, OperationKind};
 
 use crate::plan::Behavior;
+use crate::workloads::clients::Relay;
 use crate::workloads::generator::{AFTER_FAULTS, Calm, Wanted};
 use crate::workloads::prelude::*;
 
@@ -46,6 +48,8 @@ pub(super) struct Reread<G> {
     reading: Vec<Option<i128>>,
     /// How often each function has succeeded.
     successes: BTreeMap<Name, u64>,
+    /// Whether each function must recover.
+    awaits_functions: bool,
 }
 
 #[derive(Clone, Default)]
@@ -53,6 +57,8 @@ struct Node {
     /// Whether it has served its last operation. Otherwise reads would be wasted.
     is_serving: bool,
     unread: BTreeSet<i128>,
+    /// The functions whose last operation has failed, after the last fault.
+    failing: BTreeSet<Name>,
 }
 
 /// Whether a run of this plan has these writes and reads.
@@ -76,6 +82,7 @@ impl<G> Reread<G> {
             nodes: vec![Node::default(); plan.endpoints().len()],
             reading: vec![None; plan.concurrency],
             successes: BTreeMap::new(),
+            awaits_functions: Relay::of(plan).is_some(),
         }
     }
 
@@ -144,6 +151,7 @@ impl<G: Generator> Generator for Reread<G> {
             && self.second_reads.is_none()
             && self.is_all_read()
             && self.has_tested_enough()
+            && self.nodes.iter().all(|node| node.failing.is_empty())
         {
             return Some(request(free.next()?, "read", 0_u64, Value::Nil).into_last());
         }
@@ -164,6 +172,11 @@ impl<G: Generator> Generator for Reread<G> {
         let index = thread % self.nodes.len();
         let node = &mut self.nodes[index];
         node.is_serving = operation.is_ok() || operation.is_refused();
+        if node.is_serving {
+            node.failing.remove(&operation.f);
+        } else if self.awaits_functions && self.calm.is_some_and(|calm| calm.is_final) {
+            node.failing.insert(operation.f.clone());
+        }
         node.unread.extend(self.reading[thread].take().filter(|_| !node.is_serving));
         if operation.f != "read"
             && operation.kind != OperationKind::Fail
@@ -215,6 +228,27 @@ mod tests {
             generator.observe(request.thread, &invocation.completed(kind, request.value));
         }
         panic!("the reads never end");
+    }
+
+    #[test]
+    fn a_clusters_run_continues_until_each_failed_function_is_served_at_its_node() {
+        let inner = repeat(|_| ("read".into(), Value::Nil));
+        let mut generator =
+            Reread { awaits_functions: true, ..Reread::new(&Plan::new("lin-kv", 0), 0.0, inner) };
+        let (mut random, mut free) = (Random::derive(1, "workload"), FreeThreads::all(5));
+        free.calm = Some(Calm { since: Time::ZERO, is_final: true });
+        let (now, processes) = (Time::ZERO + AFTER_FAULTS, &[0, 1, 2, 3, 4]);
+        let context = Context { now, free: &free, processes, random: &mut random };
+        assert_eq!(generator.next_unpaced(&context), None);
+
+        let completed = |f, kind| Operation::invoke(0, f, Value::Nil).completed(kind, Value::Nil);
+        generator.observe(1, &completed("write", OperationKind::Info));
+        generator.observe(0, &completed("write", OperationKind::Ok));
+        (0..30).for_each(|it| generator.observe(it % 5, &completed("read", OperationKind::Ok)));
+        assert_eq!(generator.next_unpaced(&context), None);
+
+        generator.observe(1, &completed("write", OperationKind::Ok));
+        assert!(generator.next_unpaced(&context).is_some_and(|it| it.is_last()));
     }
 
     #[test]
