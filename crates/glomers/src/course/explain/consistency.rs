@@ -150,7 +150,7 @@ mod tests {
         let book = std::fs::read_to_string(path).expect("the page exists");
         let cells = book.lines().filter_map(|row| row.strip_prefix("| `")?.split(" | ").next());
         let names: Vec<&str> = cells.flat_map(|cell| cell.split('`').step_by(2)).collect();
-        assert!(names.len() > ANOMALIES.len(), "{names:?}");
+        assert!(names.len() >= ANOMALIES.len(), "{names:?}");
         for name in names.into_iter().filter(|name| !name.is_empty()).chain(Model::names()) {
             let page = page(name).unwrap_or_else(|| panic!("{name} has no page"));
             assert!(page.lines().all(|line| line.len() <= wrap::PAGE_COLUMNS), "{page}");

@@ -57,7 +57,7 @@ struct Node {
     /// Whether it has served its last operation. Otherwise reads would be wasted.
     is_serving: bool,
     unread: BTreeSet<i128>,
-    /// The functions whose last operation has failed, after the last fault.
+    /// The functions whose last operation has failed.
     failing: BTreeSet<Name>,
 }
 
@@ -174,7 +174,7 @@ impl<G: Generator> Generator for Reread<G> {
         node.is_serving = operation.is_ok() || operation.is_refused();
         if node.is_serving {
             node.failing.remove(&operation.f);
-        } else if self.awaits_functions && self.calm.is_some_and(|calm| calm.is_final) {
+        } else if self.awaits_functions {
             node.failing.insert(operation.f.clone());
         }
         node.unread.extend(self.reading[thread].take().filter(|_| !node.is_serving));
