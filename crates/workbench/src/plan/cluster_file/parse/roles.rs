@@ -171,8 +171,8 @@ impl Reader<'_> {
             let keys = ["count", SETUP, "bootstrap"];
             if let Some((key, _)) = keys.iter().find_map(|key| table.get_key_value(*key)) {
                 let problem = format!(
-                    "a database can't have `{key}` if the test has `migrate`. Use `setup` in [test] \
-                     instead, which runs in each boot."
+                    "a database can't have `{key}` if the test has `migrate`. Use `setup` in \
+                     [test] instead, which runs in each boot."
                 );
                 return Err(self.error(key.span(), problem));
             }
