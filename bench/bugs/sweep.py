@@ -92,7 +92,7 @@ class Sweep:
             progress.seeds += 1
             progress.unknown += result["validity"] == "unknown"
             if result["validity"] == "invalid":
-                kinds = [kind.rpartition(": ")[2] for kind in result["failure"]]
+                kinds = [kind.removeprefix("workload: ") for kind in result["failure"]]
                 progress.findings.append(Finding(result["seed"], cpu, result["strategy"], kinds, result["sentence"]))
 
     def lines(self, is_wanted: Callable[[dict[str, Any]], bool]) -> list[dict[str, Any]]:
