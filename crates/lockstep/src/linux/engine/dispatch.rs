@@ -4,7 +4,7 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::flow::{Flow, Handled};
-use super::{call_log, family, nudges, shortcuts, stalls};
+use super::{call_log, family, nudges, probe, shortcuts, stalls};
 use crate::linux::calls::table::row_of;
 use crate::linux::kernel::arch::{self, Sysno};
 use crate::linux::kernel::call::{Call, failure};
@@ -33,6 +33,9 @@ pub(super) fn on_trap(tree: &mut Tree, id: Id) -> Handled {
         && let Some((call, arguments)) = arch::traps_after_exec(request.tid())
     {
         optional(request.inject(|injector| injector.call(call, &arguments)))?;
+    }
+    if std::mem::take(&mut tree.tasks.process_mut(id).has_lost_trap_action) {
+        optional(request.inject(probe::restore_trap_action))?;
     }
     // Stored replays depend on which calls count as work.
     let is_free = request.is(Sysno::fcntl) && UNCOUNTED_COMMANDS.contains(&request.int(1))

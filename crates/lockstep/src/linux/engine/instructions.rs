@@ -65,7 +65,8 @@ fn count_read(reads: &mut CounterReads, registers: &Registers) -> Option<Pause> 
 
 /// Resumes a thread that has just read the counter, and records whether it then computes.
 fn look_for_work(tree: &mut Tree, id: Id) -> Handled {
-    let (process, tid) = tree.tasks.tids(id);
+    let tid = tree.tasks.thread(id).tid;
+    let process = tree.tasks.process_mut(id);
     let (computes, probe) = Probe::run(process, tid, |it| it.computes_for(INSTRUCTIONS_OF_WORK))?;
     tree.tasks.thread_mut(id).spin.counter.is_timing_work = computes;
     if let Some(status) = probe.report {

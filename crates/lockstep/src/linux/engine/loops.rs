@@ -68,7 +68,7 @@ pub(super) fn examine(tree: &mut Tree, id: Id) -> Handled {
     };
     let affordable = used.div_duration_f64(CPU_TIME_PER_STEP) as usize;
     let limit = affordable.max(tree.spinning.longest_loop + 1).clamp(*STEPS.start(), *STEPS.end());
-    let (shape, probe) = Probe::run(process, tid, |probe| match preempted_in {
+    let (shape, probe) = Probe::run(tree.tasks.process_mut(id), tid, |probe| match preempted_in {
         // One instruction shows whether the thread has left its loop.
         Some(_) => probe.find_shape(1).map(|_| Shape::Unknown),
         None => find_and_settle(probe, limit, &mut tree.spinning.rng),

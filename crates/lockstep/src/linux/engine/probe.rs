@@ -11,12 +11,14 @@ use std::time::Duration;
 use nix::libc;
 
 use crate::linux::kernel::arch::{
-    CALL_INSTRUCTION, Instruction, MAX_INSTRUCTION_BYTES, Registers, is_supervisors,
+    CALL_INSTRUCTION, Instruction, MAX_INSTRUCTION_BYTES, Registers, Sysno, is_supervisors,
 };
+use crate::linux::kernel::injection::Injector;
 use crate::linux::kernel::memory::{Memory, SMALLEST_PAGE_BYTES};
-use crate::linux::kernel::ptrace::{self, SignalInfo, Status, Until, only};
-use crate::linux::kernel::{Result, Tid, optional, watchdog};
+use crate::linux::kernel::ptrace::{self, SignalInfo, Signals, Status, Until, only};
+use crate::linux::kernel::{Result, Tid, optional, procfs, watchdog};
 use crate::linux::models::known_loops::LoopCode;
+use crate::linux::state::thread::TracedProcess;
 
 /// More than the length of any path through the supervisor's code in a program.
 const MAX_OWN_INSTRUCTIONS: usize = 400;
@@ -52,11 +54,27 @@ pub(super) struct Probe {
     pub(super) ignores_nudges: bool,
 }
 
+/// Makes a process ignore SIGTRAP again, unless it has installed a handler since its last probe.
+pub(super) fn restore_trap_action(injector: &mut Injector) -> Result<()> {
+    // The kernel's `sigaction` begins with the handler, and has at most four words.
+    const ACTION_BYTES: usize = 32;
+    let (signal, mask_bytes) = (libc::SIGTRAP as u64, size_of::<Signals>() as u64);
+    let restore = |injector: &mut Injector, action: u64| {
+        injector.call(Sysno::rt_sigaction, &[signal, 0, action, mask_bytes])?;
+        if injector.memory.u64(action)? == libc::SIG_DFL as u64 {
+            injector.memory.write_words(action, [libc::SIG_IGN as u64])?;
+            injector.call(Sysno::rt_sigaction, &[signal, action, 0, mask_bytes])?;
+        }
+        Ok(())
+    };
+    injector.with_data(ACTION_BYTES, |_| vec![0; ACTION_BYTES], restore)
+}
+
 impl Probe {
     /// Lets `act` step a stopped thread. Afterward the thread is outside the supervisor's own code,
     /// unless it has a report. If it were preempted there, the next thread would change the page.
     pub(super) fn run<T>(
-        process: Tid,
+        process: &mut TracedProcess,
         tid: Tid,
         act: impl FnOnce(&mut Probe) -> Result<T>,
     ) -> Result<(T, Probe)> {
@@ -65,6 +83,10 @@ impl Probe {
         if blocked & trap != 0 {
             ptrace::block_signals(tid, blocked & !trap)?;
         }
+        // It also resets an ignored SIGTRAP, which only a call of the process can restore.
+        process.has_lost_trap_action |= procfs::dispositions(tid).ignored & trap != 0;
+
+        let process = process.tid;
         let (accessed, operands, code) = Default::default();
         let mut probe =
             Probe { process, tid, accessed, operands, code, report: None, ignores_nudges: false };

@@ -238,9 +238,10 @@ fn step<T>(
     act: impl FnOnce(&mut Stepper<'_>) -> Result<T>,
 ) -> Result<(T, Option<Status>)> {
     set_debug_registers(tree, id, DebugRegisters::default());
-    let (process, tid) = tree.tasks.tids(id);
+    let tid = tree.tasks.thread(id).tid;
+    let process = tree.tasks.process_mut(id);
     let Stalls { spaces, arms, sampler, .. } = &mut tree.stalls;
-    let space = spaces.get_mut(&tree.tasks.process(id).space).expect("it has had a breakpoint");
+    let space = spaces.get_mut(&process.space).expect("it has had a breakpoint");
     let (result, probe) = Probe::run(process, tid, |probe| {
         probe.ignores_nudges = true;
         act(&mut Stepper { probe, tid, space, arms, sampler })

@@ -210,6 +210,8 @@ pub(crate) struct TracedProcess {
     pub(crate) traps_output: bool,
     /// What it has set with `PR_SET_DUMPABLE`.
     pub(crate) is_dumpable: bool,
+    /// Whether it ignored SIGTRAP until a single step made the kernel reset that action.
+    pub(crate) has_lost_trap_action: bool,
     pub(crate) runtime: Runtime,
     pub(crate) job: Job,
 }
@@ -236,6 +238,7 @@ impl TracedProcess {
             is_fresh: false,
             traps_output: false,
             is_dumpable: true,
+            has_lost_trap_action: false,
             runtime: Runtime::Unknown,
             job: Job::default(),
         }

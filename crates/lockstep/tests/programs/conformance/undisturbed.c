@@ -65,3 +65,11 @@ CASE(the_signal_mask_is_the_programs_own) {
     raise(SIGTRAP);
     SHOW(handled[SIGTRAP]);
 }
+
+CASE(an_ignored_trap_stays_ignored) {
+    signal(SIGTRAP, SIG_IGN);
+    // The supervisor single-steps a thread that computes for this long.
+    for (volatile long count = 0; count < 100000000; count++) {}
+    raise(SIGTRAP);
+    SHOW(signal(SIGTRAP, SIG_DFL) == SIG_IGN);
+}
