@@ -115,6 +115,24 @@ fn jest() {
 }
 
 #[test]
+#[ignore = "needs Redis and Jest"]
+fn no_run_of_jest_transforms_a_file_again() {
+    let manifest = r#"{ "jest": { "transform": { "bank": "./transform.js" } } }"#;
+    let Some(sandbox) = node_project(manifest, "bank.test.js", SUITE_IN_JAVASCRIPT) else { return };
+    let transform = "exports.process = (code) => (console.error('transforming'), { code });";
+    sandbox.write("transform.js", transform);
+    let file = "version = 4\nhost.cache.builtin = 'redis'\ntest.runner = 'jest'\n";
+    let log_with = |keys: &str| {
+        sandbox.write("cluster.toml", [file, keys].concat());
+        sandbox.glomers("test --nemesis none --time-limit 1").expect_code(0);
+        sandbox.read("node-logs/test.log")
+    };
+
+    assert!(log_with("test.prepare = 'true'").contains("transforming"));
+    assert!(!log_with("").contains("transforming"));
+}
+
+#[test]
 #[ignore = "needs Redis and Vitest"]
 fn vitest() {
     let manifest = r#"{ "devDependencies": { "vitest": "3" } }"#;
