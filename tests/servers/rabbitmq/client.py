@@ -23,6 +23,9 @@ class Client:
         method, _, body = self.channel.basic_get("q")
         if method:
             self.channel.basic_ack(method.delivery_tag)
+            # RabbitMQ delivers at least once, so an earlier dequeue may have returned this message.
+            if method.redelivered:
+                raise RuntimeError("the message was redelivered")
             return {"value": int(body)}
 
 
