@@ -83,7 +83,7 @@ impl Probe {
         if blocked & trap != 0 {
             ptrace::block_signals(tid, blocked & !trap)?;
         }
-        // It also resets an ignored SIGTRAP, which only a call of the process can restore.
+        // A step also resets an ignored SIGTRAP, until the next trapped call restores it.
         process.has_lost_trap_action |= procfs::dispositions(tid).ignored & trap != 0;
 
         let process = process.tid;
