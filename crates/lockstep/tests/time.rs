@@ -268,3 +268,14 @@ fn a_program_that_waits_until_the_clock_is_past_its_deadline_does_not_spin() {
         assert!(polls.counters.traps < 100, "{:?}", polls.counters);
     });
 }
+
+#[test]
+fn a_program_that_keeps_polling_after_a_timeout_gets_ever_more_time() {
+    within_limit(|| {
+        let growing = Features { has_growing_overtime: true, ..Features::default() };
+        let busy = run(&growing.apply_to(behavior("busy-after-timeout")));
+        assert_eq!(busy.stdout, "2.00\n3.00\n");
+        // At 1 µs each, there would be two million.
+        assert!(busy.counters.wakeups < 5_000, "{:?}", busy.counters);
+    });
+}

@@ -22,6 +22,8 @@ pub struct Features {
     /// The caller carries the data of a TCP connection within the machine, if both ends belong to
     /// one process or it begins with an HTTP request. See [`Hosting::take_loopback_pairs`].
     pub exposes_loopback: bool,
+    /// If a thread keeps waiting with deadlines that have passed, its waits grow from 1 µs to 1 ms.
+    pub has_growing_overtime: bool,
 }
 
 impl Features {

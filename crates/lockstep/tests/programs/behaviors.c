@@ -773,6 +773,16 @@ static void polls_past_deadline(void) {
   printf("past %.6f\n", now());
 }
 
+// After a timeout, each loop keeps waiting for no time, until another second has passed.
+static void busy_after_timeout(void) {
+  struct timespec none = {0, 0};
+  poll(NULL, 0, 1000);
+  while (now() < 2) poll(NULL, 0, 0);
+  printf("%.2f\n", now());
+  while (now() < 3) nanosleep(&none, NULL);
+  printf("%.2f\n", now());
+}
+
 static int write_file(const char *name, int flags) {
   int file = open(name, O_CREAT | O_RDWR | flags, 0600);
   write(file, "kept", 4);
@@ -832,6 +842,7 @@ static const struct {
     {"network", network}, {"shared-semaphore", shared_semaphore}, {"two-writers", two_writers}, {"spin", spin}, {"computes", computes},
     {"spin-in-calls", spin_in_calls}, {"prints-forever", prints_forever}, {"traces", traces},
     {"old-call", old_call}, {"rings", rings}, {"race", race}, {"polls-past-deadline", polls_past_deadline}, {"syncs", syncs}, {"echo", echo},
+    {"busy-after-timeout", busy_after_timeout},
     {"bad-addresses", bad_addresses}, {"forks-in-turn", forks_in_turn}, {"spin-on-counter", spin_on_counter},
     {"spin-with-short-sleeps", spin_with_short_sleeps}, {"spin-in-children", spin_in_children},
     {"spin-in-faults", spin_in_faults}, {"computes-every-second", computes_every_second},

@@ -133,6 +133,8 @@ impl Behavior {
     pub(crate) const CLIENT_TIMEOUTS: Self = Self::since(8);
     /// Nodes are down only if requests still fail near the end of the recovery time.
     pub(crate) const FULL_RECOVERY_TIME: Self = Self::since(8);
+    /// Time passes ever faster for a thread that keeps polling after a timeout.
+    pub(crate) const GROWING_OVERTIME: Self = Self::since(8);
 
     const fn since(revision: u32) -> Self {
         assert!(revision <= LATEST, "new plans must have every behavior");

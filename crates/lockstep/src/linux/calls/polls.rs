@@ -13,7 +13,7 @@ use crate::linux::state::go_event_loop;
 use crate::linux::state::readiness::is_any_ready;
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
 use crate::linux::state::spinning::{count_clock_read, empty_polls_left};
-use crate::linux::state::tree::{SHORTEST_WAIT_NS, Tree};
+use crate::linux::state::tree::Tree;
 use crate::linux::state::wait::{Awaited, Ending, Event, SignalMask, Wait};
 use crate::outcome::Notice;
 
@@ -208,7 +208,7 @@ fn wait_for_files(
             let action = if is_epoll { Action::Execute } else { Action::ExecuteUndisturbed };
             return Ok(count_clock_read(tree, request).unwrap_or(action));
         }
-        timeout_ns = Some(SHORTEST_WAIT_NS);
+        timeout_ns = Some(tree.overtime_ns(request.id));
     }
     let wait = Wait::for_event(Event::Files(files));
     Ok(adjust(wait.until(timeout_ns.map(|ns| tree.clock.after(ns)), 0)).into())

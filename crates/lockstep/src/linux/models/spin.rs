@@ -161,6 +161,33 @@ impl Workload {
     }
 }
 
+/// A thread's consecutive waits whose deadlines had already passed.
+///
+/// Each takes some time, because many programs loop until the clock is past their deadline, which
+/// in real time happens at once. Other programs keep polling until a reply arrives, so the waits
+/// grow with the age of the loop.
+#[derive(Debug, Default)]
+pub(crate) struct Overtime {
+    start_ns: u64,
+    end_ns: u64,
+}
+
+impl Overtime {
+    pub(crate) const SHORTEST_WAIT_NS: u64 = 1_000;
+    const LONGEST_WAIT_NS: u64 = 1_000_000;
+
+    /// Adds a wait that begins now, and returns its length. It prolongs a long loop by at most 1%.
+    pub(crate) fn extend(&mut self, now_ns: u64) -> u64 {
+        if now_ns != self.end_ns {
+            self.start_ns = now_ns;
+        }
+        let age_ns = now_ns - self.start_ns;
+        let length_ns = (age_ns / 100).clamp(Self::SHORTEST_WAIT_NS, Self::LONGEST_WAIT_NS);
+        self.end_ns = now_ns + length_ns;
+        length_ns
+    }
+}
+
 fn pause_ns(earlier_pauses: u32) -> u64 {
     (FIRST_PAUSE_NS << earlier_pauses.min(30)).min(LONGEST_PAUSE_NS)
 }

@@ -13,7 +13,7 @@ use crate::linux::kernel::ptrace::{SignalInfo, Signals, Status};
 use crate::linux::kernel::{Id, Tid};
 use crate::linux::models::futexes::AddressSpace;
 use crate::linux::models::known_loops::KnownLoop;
-use crate::linux::models::spin::SpinDetector;
+use crate::linux::models::spin::{Overtime, SpinDetector};
 
 /// The number of a thread's calls that are kept for reports.
 const LAST_CALLS: usize = 6;
@@ -49,6 +49,7 @@ pub(crate) struct Thread {
     pub(crate) calls_by_site: BTreeMap<u64, u64>,
     /// When it last waited with a deadline that had passed.
     pub(crate) expired_at_ns: Option<u64>,
+    pub(crate) overtime: Overtime,
     /// The CPUs that it has chosen, in ascending order. There is at least one.
     pub(crate) affinity: Option<Vec<usize>>,
 }
@@ -164,6 +165,7 @@ impl Thread {
             tick: None,
             calls_by_site: BTreeMap::new(),
             expired_at_ns: None,
+            overtime: Overtime::default(),
             affinity: None,
         }
     }

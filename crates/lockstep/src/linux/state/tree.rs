@@ -30,16 +30,13 @@ use crate::linux::models::futexes::{Futexes, Word};
 use crate::linux::models::machine::PrivateMachine;
 use crate::linux::models::pipes::Pipes;
 use crate::linux::models::rng::{Rng, Stream};
-use crate::linux::models::spin::Workload;
+use crate::linux::models::spin::{Overtime, Workload};
 use crate::linux::models::storage::Storage;
 use crate::linux::models::timers::Timers;
 use crate::linux::net::stack::Stack;
 use crate::outcome::{Counters, Notice};
 use crate::program::Program;
 
-/// The length of a wait whose deadline has passed, if the thread has already made such a wait at
-/// this instant.
-pub(crate) const SHORTEST_WAIT_NS: u64 = 1000;
 /// Some notices contain names that the program chooses, so their number is limited.
 const MAX_NOTICES_OF_A_KIND: usize = 16;
 
@@ -253,16 +250,23 @@ impl Tree {
     }
 
     /// When a thread's wait or timer with this deadline really ends. If the deadline has passed,
-    /// only the other threads run first. The second such wait at one instant lasts 1 µs, because
-    /// many programs loop until the clock is past their deadline, which in real time happens at
-    /// once.
+    /// only the other threads run first. The second such wait at one instant is [`Overtime`].
     pub(crate) fn until(&mut self, id: Id, deadline: Deadline) -> Deadline {
         let now_ns = self.clock.now_ns;
         if deadline.ns > now_ns {
             return deadline;
         }
         let is_repeated = self.tasks.thread_mut(id).expired_at_ns.replace(now_ns) == Some(now_ns);
-        self.clock.after(if is_repeated { SHORTEST_WAIT_NS } else { 0 })
+        let length_ns = if is_repeated { self.overtime_ns(id) } else { 0 };
+        self.clock.after(length_ns)
+    }
+
+    /// The length of a wait that a thread begins now, although it has asked for none.
+    pub(crate) fn overtime_ns(&mut self, id: Id) -> u64 {
+        if !self.program.features.has_growing_overtime {
+            return Overtime::SHORTEST_WAIT_NS;
+        }
+        self.tasks.thread_mut(id).overtime.extend(self.clock.now_ns)
     }
 
     /// The deadline of a call on a socket, by its `SO_RCVTIMEO` or `SO_SNDTIMEO`.

@@ -31,6 +31,7 @@ impl Runner<'_> {
         surroundings.features.awaits_java_compiler = self.plan.has(Behavior::AWAITED_JAVA_COMPILER);
         surroundings.features.watches_volumes = self.plan.has(Behavior::WATCHED_VOLUMES);
         surroundings.features.exposes_loopback = self.plan.has(Behavior::EXPOSED_LOOPBACK);
+        surroundings.features.has_growing_overtime = self.plan.has(Behavior::GROWING_OVERTIME);
         surroundings.checkout = self.plan.cluster.as_ref().and_then(|it| self.plan.checkout(it));
         surroundings.neighbors = Some(Neighbors::default());
         surroundings.seed_offset = self.plan.test_rules.intervention.reseeding.into();
