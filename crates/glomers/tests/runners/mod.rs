@@ -71,6 +71,28 @@ fn pytest() {
     check(project(("python3", "-cimport pytest"), &files), "pytest", case, ("/test_bank.py", 11));
 }
 
+#[test]
+#[ignore = "needs Redis and pytest"]
+fn pytest_collects_garbage_in_cases_but_not_during_imports() {
+    let suite = "
+import gc, weakref
+class Cycle:
+    def __init__(self):
+        self.next = self
+def create_garbage():
+    return [weakref.ref(Cycle()) for _ in range(100_000)]
+imported = create_garbage()
+assert imported[0]()
+def test_garbage():
+    assert not imported[0]()
+    assert not create_garbage()[0]()
+";
+    let file = "version = 4\nhost.cache.builtin = 'redis'\ntest.runner = 'pytest'\n";
+    let files = [("cluster.toml", file), ("test_garbage.py", suite)];
+    let Some(sandbox) = project(("python3", "-cimport pytest"), &files) else { return };
+    sandbox.glomers("test --nemesis none --time-limit 1").expect_code(0);
+}
+
 fn django_project() -> Option<Sandbox> {
     let files = [
         ("manage.py", include_str!("django/manage.py")),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Iterator
 from typing import Any
 
@@ -10,6 +11,12 @@ from glomers_marks import patch_clients
 
 # The options of common plugins, by their attributes: coverage, workers, reruns, Django's database.
 OPTIONS = {"no_cov": True, "numprocesses": 0, "dist": "no", "reruns": 0, "reuse_db": True, "create_db": False}
+
+# Every run imports the project again, and CPython's garbage collector would scan its modules many
+# times meanwhile. A threshold of zero suspends it until the cases are collected.
+THRESHOLDS = gc.get_threshold() if hasattr(gc, "freeze") else None
+if THRESHOLDS:
+    gc.set_threshold(0)
 
 
 def pytest_addoption(parser: Any) -> None:
@@ -44,6 +51,14 @@ def pytest_collection_modifyitems(config: Any, items: list[Any]) -> None:
     if not with_database:
         pytest.exit("no test uses Django's database", returncode=0)
     items[:] = with_database[:1]
+
+
+def pytest_collection_finish() -> None:
+    """Resumes the garbage collector, unless the project has configured it."""
+    if THRESHOLDS and gc.get_threshold()[0] == 0:
+        gc.collect()
+        gc.freeze()
+        gc.set_threshold(*THRESHOLDS)
 
 
 def needs_database(item: Any) -> bool:
