@@ -89,7 +89,8 @@ pub struct Executor<'a> {
 impl<'a> Executor<'a> {
     /// Runs everything on the calling thread.
     pub fn new(nodes: &'a dyn Nodes, mode: Mode) -> Self {
-        let (cancel, progress) = (Cancel::default(), Progress::default());
+        let cancel = Cancel::default();
+        let progress = Progress::default();
         Self { nodes, mode, cancel, parallel: None, worker: None, progress }
     }
 
@@ -173,7 +174,8 @@ impl<'a> Executor<'a> {
         let Some((nodes, threads)) = self.parallel else {
             return pool::sequential(&self.cancel, items, |item| work(item, self), on_result);
         };
-        let (mode, progress) = (self.mode, &self.progress);
+        let mode = self.mode;
+        let progress = &self.progress;
         let work = |item, worker, cancel: &Cancel| {
             let executor = Executor::new(nodes, mode).until(cancel);
             work(item, &Executor { worker: Some(worker), progress: progress.clone(), ..executor })

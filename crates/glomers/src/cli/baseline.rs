@@ -68,7 +68,8 @@ fn note_withheld_variables(plan: &Plan, run: &Path) {
 
     let mut withheld = Vec::new();
     for (name, value) in env::vars_os() {
-        let (name, value) = (name.to_string_lossy(), value.to_string_lossy());
+        let name = name.to_string_lossy();
+        let value = value.to_string_lossy();
         if passed.contains(&*name) || USUAL_VARIABLES.contains(&&*name) {
             continue;
         }

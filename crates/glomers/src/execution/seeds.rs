@@ -157,7 +157,8 @@ fn record(
 ) -> Result<(Conclusion, Recording), ExecuteError> {
     let disks = virtual_run::scratch_directory(plan)?;
     let output = virtual_run::scratch_directory(plan)?;
-    let (mut events, mut leftovers) = (Vec::new(), Vec::<PathBuf>::new());
+    let mut events = Vec::new();
+    let mut leftovers = Vec::<PathBuf>::new();
     let mut observe = |event: &Event<'_>| {
         events.push(event.to_string());
         // The nodes still run, and have their files open.

@@ -43,7 +43,8 @@ pub(crate) fn run(build: &Build, here: &Path) -> Result<(), String> {
 
 fn execute(Build { command, files }: &Build, here: &Path) -> io::Result<(ExitStatus, Vec<u8>)> {
     let scratch = Scratch::new()?;
-    let (data, log) = (scratch.path().join("data"), scratch.path().join("log"));
+    let data = scratch.path().join("data");
+    let log = scratch.path().join("log");
     fs::create_dir(&data)?;
     for (name, text) in files {
         let path = data.join(name);

@@ -55,7 +55,8 @@ pub(crate) fn expand(path: &Path, text: &str) -> Result<Expansion, Mistake> {
         warnings: Vec::new(),
     };
 
-    let (mut expansion, mut servers) = (Table::new(), Table::new());
+    let mut expansion = Table::new();
+    let mut servers = Table::new();
     for (name, host) in &hosts {
         if let Some(builtin) = host.get("builtin") {
             servers.insert(name.to_string(), expander.server(builtin, host)?.into());

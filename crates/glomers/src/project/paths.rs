@@ -86,7 +86,8 @@ pub(super) fn is_skipped(folder: &Path) -> bool {
 
 /// Whether a name matches a pattern, in which `*` is any text and `?` any character.
 pub(super) fn matches(pattern: &str, name: &str) -> bool {
-    let (mut expected, mut actual) = (pattern.chars(), name.chars());
+    let mut expected = pattern.chars();
+    let mut actual = name.chars();
     match (expected.next(), actual.next()) {
         (None, None) => true,
         (Some('*'), next) => {

@@ -247,7 +247,8 @@ impl Excerpt {
         period: &RangeInclusive<i64>,
     ) -> Vec<(Relevance, Candidate)> {
         let (mut found, mut patterns) = (Vec::new(), FxHashSet::default());
-        let (mut latest, mut first_error) = (BTreeMap::new(), None);
+        let mut latest = BTreeMap::new();
+        let mut first_error = None;
         let mut latest_traces = BTreeMap::new();
         for (index, row) in rows {
             let Some(time_us) = row.time_us.filter(|time_us| *time_us > 0) else { continue };

@@ -256,7 +256,8 @@ impl KeptFault {
                 && request.at <= entry.at
         };
         let index = exchanges.iter().rposition(is_own)?;
-        let (earlier, later) = (&exchanges[..index], &exchanges[index + 1..]);
+        let earlier = &exchanges[..index];
+        let later = &exchanges[index + 1..];
         let Exchange { request, digest, synced_at, .. } = &exchanges[index];
 
         let previous = earlier.iter().rfind(|other| other.request.src == request.src);

@@ -63,7 +63,8 @@ fn without_other_effects(
     let accepted = plan.cluster.as_ref().map_or(&[][..], |file| &file.accepted);
     names.retain(|name| !accepted.iter().any(|entry| entry.covers_data(name)));
 
-    let (mut entries, mut first) = (Vec::new(), None);
+    let mut entries = Vec::new();
+    let mut first = None;
     for case in result.cases.iter().filter(|case| case.counts() && case.message.is_empty()) {
         let Some(effect) = case.effect() else { continue };
         if !names.iter().all(|kept| effect.names().any(|name| name == *kept)) {
@@ -81,7 +82,8 @@ impl Seed {
         baselines: Option<&Baselines>,
         executor: &Executor<'_>,
     ) -> Result<Self, ExecuteError> {
-        let (seed, judged) = (plan.seed, judge_plan(plan, baselines, executor)?);
+        let seed = plan.seed;
+        let judged = judge_plan(plan, baselines, executor)?;
         // A kept test does not record who chose its load.
         let result = without_accepted(SeedResult::of(seed, &judged, false), &judged.run().plan);
         let Run { plan, conclusion: run, .. } = judged.into_run();

@@ -142,7 +142,8 @@ impl FirstWords {
 
 /// Reports each request and reply from now on, when it is sent. `decoder` has read earlier ones.
 pub(super) fn watch(world: &mut World, decoder: &Decoder, mut see: impl FnMut(&Entry) + 'static) {
-    let (start, mut tracker) = (world.now(), Tracker::new(world, decoder));
+    let start = world.now();
+    let mut tracker = Tracker::new(world, decoder);
     world.watch_payloads(move |payload| {
         tracker.read(payload.time.since(start), payload).entries.iter().for_each(&mut see);
     });

@@ -89,7 +89,8 @@ fn test_values(conclusion: &mut Conclusion, plan: &CheckedPlan, executor: &Execu
         return;
     }
 
-    let (mut needed, mut unneeded) = (Vec::new(), Vec::new());
+    let mut needed = Vec::new();
+    let mut unneeded = Vec::new();
     for value in &values {
         let mut control = Plan::clone(plan);
         control.varied.remove(&value.name);

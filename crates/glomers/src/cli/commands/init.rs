@@ -104,7 +104,8 @@ fn report_success(draft: &Draft, selection: &Selection) -> Result<ExitStatus, Cl
     if !selection.has_commits {
         text += &format!("\n\nBut no case commits to its database. {COMMIT_ADVICE}");
     }
-    let (text, sweep) = (wrap::paragraphs(&text), shell::own("sweep --budget 10m"));
+    let text = wrap::paragraphs(&text);
+    let sweep = shell::own("sweep --budget 10m");
     output::print(&format!("\n{}\n\nTo look for bugs:\n  {sweep}\n", text.trim_end()))?;
     Ok(ExitStatus::Valid)
 }

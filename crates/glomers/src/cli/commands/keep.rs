@@ -72,8 +72,8 @@ impl KeepArguments {
         let failure = failure.unwrap_or_default();
         let calibration = calibrate(&replay, &failure, max_seeds, &executor)?;
         let search = describe_search(&calibration, stopwatch.elapsed());
-        let (name, is_service) =
-            (name_of(&replay, &conclusion, &failure), replay.plan().has_test());
+        let name = name_of(&replay, &conclusion, &failure);
+        let is_service = replay.plan().has_test();
         let replay =
             calibration.replay.with_architecture(settings.program.architecture(replay.plan()));
         let (replay, option) = match &replay.plan().cluster {
@@ -195,7 +195,8 @@ fn unwritable(path: &Path, error: io::Error) -> CliError {
 
 /// The name of a test: the finding of a service, or else the workload and the kind of the failure.
 fn name_of(replay: &Replay, run: &Conclusion, failure: &Failure) -> String {
-    let (plan, kind) = (replay.plan(), failure.short_kinds().next().unwrap_or("failure"));
+    let plan = replay.plan();
+    let kind = failure.short_kinds().next().unwrap_or("failure");
     let mut titles = finding_titles(run);
     titles.push(if plan.has_test() {
         kind.to_owned()

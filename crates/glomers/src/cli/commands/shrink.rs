@@ -147,7 +147,8 @@ fn shrink_with_progress(
 
 /// Prints how the stored run of a shrunk plan has failed, and what else the plan still has.
 fn print_account(report: &Report, plan: &Plan) -> Result<(), CliError> {
-    let (conclusion, columns) = (&report.conclusion, Format::Human.columns());
+    let conclusion = &report.conclusion;
+    let columns = Format::Human.columns();
     // The warnings about a run this short don't apply to its failure.
     let hint = why::hint(&conclusion.findings, conclusion.trail.as_ref(), &[]);
     for paragraph in [
@@ -186,7 +187,8 @@ fn describe_delays(plan: &Plan) -> String {
     }
     let mut text = "The delays that remain:\n".to_owned();
     for PlannedDelay(LinkDelay { at, src, dest, delay }) in delays {
-        let (seconds, delay) = (at.as_secs_f64(), Duration::from_micros(delay.as_micros() as u64));
+        let seconds = at.as_secs_f64();
+        let delay = Duration::from_micros(delay.as_micros() as u64);
         let step = format!("messages from {src} to {dest} now take {}", Span(delay));
         text += &format!("  {seconds:>6.3} s  {}\n", escape(&step));
     }

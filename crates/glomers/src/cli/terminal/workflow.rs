@@ -20,7 +20,8 @@ pub(crate) fn command_at(
     title: &str,
     message: &str,
 ) -> String {
-    let (file, title) = (property(file), property(title));
+    let file = property(file);
+    let title = property(title);
     format!("::{name} file={file},line={line},title={title}::{}", data(message))
 }
 

@@ -10,7 +10,8 @@ use crate::text::markdown;
 pub(crate) fn page(term: &str) -> Option<String> {
     let mut meanings = Vec::from_iter(book::definition(term).map(|it| format!("{term}: {it}")));
     if let Some(strategy) = STRATEGIES.iter().find(|strategy| strategy.name == term) {
-        let (does, needs) = (strategy.does, strategy.needs);
+        let does = strategy.does;
+        let needs = strategy.needs;
         meanings.push(format!("The strategy `{term}` of a sweep {does}. It needs {needs}."));
     }
     if let Some(meaning) = meaning_of_finding(term) {

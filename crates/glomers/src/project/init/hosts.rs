@@ -23,7 +23,8 @@ pub(super) struct Host {
 }
 
 pub(super) fn of_services(root: &Path, all: &[Service], omissions: &mut Vec<String>) -> Vec<Host> {
-    let (mut hosts, mut taken_ports) = (Vec::new(), BTreeSet::new());
+    let mut hosts = Vec::new();
+    let mut taken_ports = BTreeSet::new();
     for service in all {
         let Service { name, image, profiles, .. } = service;
         let is_on = profiles.is_empty() || profiles.iter().any(|profile| profile.contains("test"));

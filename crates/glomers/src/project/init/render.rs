@@ -50,7 +50,8 @@ impl Display for Draft {
 impl Draft {
     /// Its omissions, including the credentials.
     pub(crate) fn all_omissions(&self) -> Vec<String> {
-        let (secrets, mut omissions) = (self.secrets(), self.omissions.clone());
+        let secrets = self.secrets();
+        let mut omissions = self.omissions.clone();
         for (name, value) in self.settings() {
             let omission = format!("the credential in {name}: it has a stand-in");
             if masked(value, &secrets) != value && !omissions.contains(&omission) {

@@ -182,7 +182,8 @@ impl Job<'_> {
 }
 
 fn replace_expressions(text: &str, value: &dyn Fn(&[&str]) -> Option<String>) -> Option<String> {
-    let (mut result, mut rest) = (String::new(), text);
+    let mut result = String::new();
+    let mut rest = text;
     while let Some((before, inside)) = rest.split_once("${{") {
         let (expression, after) = inside.split_once("}}")?;
         let parts = expression.trim().split(['.', '[', ']', '\'']).filter(|it| !it.is_empty());

@@ -189,7 +189,8 @@ impl Builder {
 
 /// A map's own entries override those of its key `<<`, where earlier maps override later ones.
 fn map_of(children: Vec<Node>) -> BTreeMap<String, Node> {
-    let (mut entries, mut children) = (BTreeMap::new(), children.into_iter());
+    let mut entries = BTreeMap::new();
+    let mut children = children.into_iter();
     while let Some((key, value)) = children.next().zip(children.next()) {
         entries.insert(key.text().unwrap_or_default().to_owned(), value);
     }

@@ -58,7 +58,8 @@ pub(super) struct Probe {
 pub(super) fn restore_trap_action(injector: &mut Injector) -> Result<()> {
     // The kernel's `sigaction` begins with the handler, and has at most four words.
     const ACTION_BYTES: usize = 32;
-    let (signal, mask_bytes) = (libc::SIGTRAP as u64, size_of::<Signals>() as u64);
+    let signal = libc::SIGTRAP as u64;
+    let mask_bytes = size_of::<Signals>() as u64;
     let restore = |injector: &mut Injector, action: u64| {
         injector.call(Sysno::rt_sigaction, &[signal, 0, action, mask_bytes])?;
         if injector.memory.u64(action)? == libc::SIG_DFL as u64 {

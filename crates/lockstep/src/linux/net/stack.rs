@@ -155,7 +155,8 @@ impl Stack {
             self.udp.insert(inode, socket);
         }
         self.next_socket += 1;
-        let (number, options) = (self.next_socket, Options::default());
+        let number = self.next_socket;
+        let options = Options::default();
         self.sockets.insert(inode, Socket { number, creator, family, local, options, state });
         Ok(inode)
     }

@@ -18,7 +18,8 @@ pub(crate) struct Stacks {
 
 impl Stacks {
     pub(super) fn read(&mut self, tasks: &Tasks, id: Id, registers: &Registers) -> Vec<Frame> {
-        let (space, tid) = (tasks.process(id).space, tasks.thread(id).tid);
+        let space = tasks.process(id).space;
+        let tid = tasks.thread(id).tid;
         if !self.readers.contains_key(&space) {
             self.readers.retain(|space, _| tasks.processes.values().any(|it| it.space == *space));
         }

@@ -26,7 +26,8 @@ fn error(excess: i128) -> String {
 
 /// A node has stored the sum of its adds under a key that no node reads.
 pub(super) fn unread_subtotal(case: &Case<'_>) -> Option<Evidence> {
-    let (store, ledger) = (case.store(), case.ledger.as_ref()?);
+    let store = case.store();
+    let ledger = case.ledger.as_ref()?;
     let missing = -ledger.excess()?;
     let write = store.accesses.iter().rfind(|it| {
         let is_missing_sum = it.number == Some(missing) && ledger.sum(Some(it.node())) == missing;

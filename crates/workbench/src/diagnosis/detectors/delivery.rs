@@ -93,7 +93,9 @@ fn time_bound(run: &Recording, flow: &Flow<'_>, id: ValueId, gap: &Gap<'_>, to: 
 
 /// The value of a set reached the reader.
 fn ignored(run: &Recording, gap: &Gap<'_>, carriers: &[&Transfer]) -> Option<Evidence> {
-    let (value, reader, arrived) = (&gap.value, gap.reader(), gap.read.arrival()?.sequence);
+    let value = &gap.value;
+    let reader = gap.reader();
+    let arrived = gap.read.arrival()?.sequence;
     let carrier =
         carriers.iter().find(|sent| sent.dest == *reader && sent.arrives_before(arrived))?;
     let arrival = carrier.arrival().filter(|_| gap.is_of_set())?;
@@ -137,11 +139,13 @@ fn blocked_on_way(
         && has_healed(run, &attempts, gap.read)
         && !later().any(may_retry);
 
-    let (dest, lost) = (name(target), common_fate(&dropped));
+    let dest = name(target);
+    let lost = common_fate(&dropped);
     let bound = time_bound(run, flow, id, gap, target);
     let mut sentence = match (&dropped[..], late) {
         ([], _) => {
-            let (first, delay) = (attempts[0], describe_delay(run, gap, attempts[0]));
+            let first = attempts[0];
+            let delay = describe_delay(run, gap, attempts[0]);
             text!("{}'s `{}` to {} with {value}{}.", name(&first.src), kind(first), dest, delay)
         }
         ([only], None) if gave_up => text!(
@@ -189,7 +193,9 @@ fn blocked_on_way(
         .carried_by(value, &attempts);
     let period = gap.period.start..if gave_up { u64::MAX } else { gap.period.end };
     let except = attempts.iter().map(|sent| sent.number).collect();
-    evidence.claims.extend((target != gap.reader()).then(|| not_carried(gap, gap.reader())));
+    if target != gap.reader() {
+        evidence.claims.push(not_carried(gap, gap.reader()));
+    }
     evidence.claim(Claim::NotCarried { value: value.clone(), to: target.clone(), period, except })
 }
 
@@ -197,7 +203,8 @@ fn blocked_on_way(
 fn describe_delay(run: &Recording, gap: &Gap<'_>, late: &Transfer) -> Text {
     let reader = name(gap.reader());
     if follows_final_read(run, late) {
-        let (time, src) = (seconds(late.sent.time), name(&late.src));
+        let time = seconds(late.sent.time);
+        let src = name(&late.src);
         text!(" was sent only at {}, when {} received a final read", time, src)
     } else if late.arrives_before(gap.period.end) {
         text!(" arrived only after {} had received the read", reader)

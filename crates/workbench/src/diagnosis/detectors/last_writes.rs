@@ -85,7 +85,8 @@ fn lost_update<'a>(case: &'a Case<'_>) -> Option<Overwrite<'a>> {
 
 /// What the violating request read, and the last writes of those keys.
 pub(super) fn describe(case: &Case<'_>) -> Option<Evidence> {
-    let (store, changes) = (case.store(), cited_changes(case));
+    let store = case.store();
+    let changes = cited_changes(case);
     let cited =
         |read: &Handled<'_>| changes.iter().copied().find(|it| it.access.key == read.access.key);
     let mut reads = last_reads(case);
@@ -119,7 +120,8 @@ pub(super) fn describe(case: &Case<'_>) -> Option<Evidence> {
     if let Some(other) = other.filter(|_| !evidence.is_cause) {
         evidence.steps.extend(case.run.show(&[other.request]));
         if store.previous(other).is_none() {
-            let (key, service) = (key(other), name(&other.request.dest));
+            let key = key(other);
+            let service = name(&other.request.dest);
             evidence.details.push(text!("No node had written key {} in {}.", key, service));
         }
     }
@@ -137,7 +139,8 @@ pub(super) fn describe(case: &Case<'_>) -> Option<Evidence> {
 
 /// That a node replied from memory, unless that is what its workload expects.
 fn local_reply(case: &Case<'_>) -> Option<Evidence> {
-    let (run, request) = (case.run, answered_requests(case).last()?);
+    let run = case.run;
+    let request = answered_requests(case).last()?;
     let uses_services = !case.store().accesses.is_empty();
     let shares_keys =
         run.nodes.len() > 1 && !case.question.keys.is_empty() && request.kind() != Some("txn");
@@ -209,7 +212,8 @@ fn current_read<'a>(
         }
         None => text!("No node had written it yet"),
     };
-    let (node, kind) = (name(&request.dest), kind(request));
+    let node = name(&request.dest);
+    let kind = kind(request);
     let sentence = text!("While {} handled the `{kind}`, it {}. {}.", node, action, origin);
 
     match describe_loss(case, read, cited) {
@@ -291,6 +295,7 @@ fn list_writes<'a>(case: &'a Case<'_>, read: &Access<'a>) -> Option<Text> {
     };
     let mut writes = Vec::from_iter(store.changes_before(read).take(MAX_WRITES).map(describe));
     writes.reverse();
+
     let noun = match writes.len() {
         0 => return None,
         1 => "The only write",
@@ -390,7 +395,8 @@ fn is_stale_cause(case: &Case<'_>, read: Handled<'_>, cited: Option<Handled<'_>>
 /// Whether a change stores the update of its request, and not that of a concurrent one. Either it
 /// contains the value, or its key only ever changes during requests of that type.
 fn holds_update(case: &Case<'_>, Handled { request, access }: Handled<'_>) -> bool {
-    let (run, store) = (case.run, case.store());
+    let run = case.run;
+    let store = case.store();
     if access.stores(run, request) {
         return true;
     }

@@ -22,12 +22,14 @@ pub(super) struct Overwrite<'a> {
 
 impl<'a> Overwrite<'a> {
     pub(super) fn new(case: &'a Case<'_>, write: &'a Access<'a>) -> Option<Self> {
-        let (run, store) = (case.run, case.store());
+        let run = case.run;
+        let store = case.store();
         if write.effect != Effect::Write || !store.is_data(write) {
             return None;
         }
-        let (replaced, node, sent) =
-            (store.previous(write)?, write.node(), write.request.sequence());
+        let replaced = store.previous(write)?;
+        let node = write.node();
+        let sent = write.request.sequence();
         let has_crashed =
             |since: &Access<'_>| run.crash(node, since.request.sequence()..sent).is_some();
 
@@ -74,7 +76,8 @@ impl<'a> Overwrite<'a> {
 
     pub(super) fn sentence(&self, run: &'a Recording) -> Text {
         let Self { write, replaced, read } = self;
-        let (writer, other) = (name(write.node()), name(replaced.node()));
+        let writer = name(write.node());
+        let other = name(replaced.node());
         let circumstance = match read {
             Some(_) if replaced.node() == write.node() => {
                 text!(", which it had written for a concurrent request")

@@ -190,7 +190,8 @@ fn activity(run: &Recording, request: &Transfer) -> Option<(Text, Vec<Step>)> {
     let end = timeout.map_or(u64::MAX, |at| at.sequence);
     let own = |range| run.sent_in(range).iter().filter(|sent| sent.src == request.dest);
 
-    let (mut parts, mut steps) = (Vec::new(), Vec::new());
+    let mut parts = Vec::new();
+    let mut steps = Vec::new();
     let kinds = tally(&mut own(arrival.sequence..end).map(kind));
     for (frequent, _) in kinds.iter().take(MAX_KINDS) {
         let group = Vec::from_iter(own(arrival.sequence..end).filter(|it| kind(it) == *frequent));

@@ -171,7 +171,8 @@ pub(super) fn deadlock(case: &Case<'_>) -> Option<Evidence> {
     let silent_from = own().next_back()?.sent;
     let received = || run.client_requests().filter(|it| it.dest == *node && it.arrival().is_some());
     let ignored = Vec::from_iter(received().filter(|it| run.reply_to(it).is_none()));
-    let (first, later) = (*ignored.first()?, ignored.iter().filter(|it| it.sent > silent_from));
+    let first = *ignored.first()?;
+    let later = ignored.iter().filter(|it| it.sent > silent_from);
     let has_reply = |it: &Transfer| run.reply_to(it).is_some_and(|reply| reply.arrival().is_some());
     let has_worked = received().any(|it| it.kind() == first.kind() && has_reply(it));
     if later.count() < MIN_UNANSWERED

@@ -97,7 +97,8 @@ impl<'a> WriteFinder<'a> {
         let row =
             self.of.usual.iter().find(|row| row.time_us > Some(fault_us) && is_write(row, name))?;
         // It has no time in this run, so it follows the fault that has prevented it.
-        let (time_us, mark) = (Some(fault_us), Some(Mark::Missing));
+        let time_us = Some(fault_us);
+        let mark = Some(Mark::Missing);
         Some(Row { time_us, sequence: u64::MAX, mark, ..row.clone() })
     }
 }

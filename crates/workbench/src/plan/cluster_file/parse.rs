@@ -96,7 +96,8 @@ impl Reader<'_> {
             return Err(self.error(volumes.span(), "`volumes` needs `version = 4`"));
         }
         let volumes = volumes.map(|value| self.names(value)).transpose()?.unwrap_or_default();
-        let (nodes, varied) = (self.has_roles.then(|| self.nodes.clone()), self.varied.clone());
+        let nodes = self.has_roles.then(|| self.nodes.clone());
+        let varied = self.varied.clone();
         let definition =
             Definition { date, machine, is_isolated, volumes, ports, nodes, roles, driver, varied };
         self.check_varied(&definition).map(|()| definition)

@@ -225,7 +225,8 @@ impl Template {
 
 /// The template whose value is this text.
 pub fn escape_placeholders(text: &str) -> String {
-    let (mut escaped, mut rest) = (String::new(), text);
+    let mut escaped = String::new();
+    let mut rest = text;
     while let Some(start) = rest.find('{') {
         escaped += &rest[..start];
         match enclosed(&rest[start..], "{", "}") {

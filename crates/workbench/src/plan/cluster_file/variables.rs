@@ -81,7 +81,8 @@ fn read_entry<'a>(text: &'a str, variables: &mut Variables) -> Result<&'a str, S
 
 /// The value up to the closing quote, and what follows that.
 fn unquote(text: &str, quote: char) -> Result<(String, &str), String> {
-    let (mut value, mut characters) = (String::new(), text.chars());
+    let mut value = String::new();
+    let mut characters = text.chars();
     while let Some(character) = characters.next() {
         if character == quote {
             return Ok((value, characters.as_str()));
@@ -109,7 +110,8 @@ fn unquote(text: &str, quote: char) -> Result<(String, &str), String> {
 /// # Errors
 /// If a reference is malformed, or a required variable is missing.
 pub fn interpolate(text: &str, lookup: &dyn Fn(&str) -> Option<String>) -> Result<String, String> {
-    let (mut result, mut rest) = (String::new(), text);
+    let mut result = String::new();
+    let mut rest = text;
     while let Some((before, after)) = rest.split_once('$') {
         result += before;
         let (name, after_name) = split_name(after);
@@ -185,7 +187,8 @@ pub fn split_reference(text: &str) -> Option<(&str, &str, &str)> {
 
 /// Replaces each `${NAME}` of these variables, and leaves everything else as it is.
 pub(crate) fn substitute(text: &str, variables: &Variables) -> String {
-    let (mut result, mut rest) = (String::new(), text);
+    let mut result = String::new();
+    let mut rest = text;
     while let Some((before, name, after)) = split_reference(rest) {
         result += before;
         result += &variables.get(name).cloned().unwrap_or_else(|| format!("${{{name}}}"));

@@ -97,6 +97,7 @@ impl From<TestPlan> for Vec<TestRule> {
             (earlier.has_fault_per_case, TestRule::FaultPerCase),
         ];
         let mut rules = Self::from_iter(flags.into_iter().filter(|it| it.0).map(|it| it.1));
+
         match plan.scope {
             CaseScope::Suite => {}
             CaseScope::AimsAt(case) => rules.push(TestRule::AimsAt(case)),

@@ -155,13 +155,15 @@ pub(crate) fn statements(
 /// The statements of a plan's script.
 pub(crate) fn of_plan(plan: &Plan) -> Result<Vec<Statement>, ScriptError> {
     let Some(script) = &plan.nemesis_script else { return Ok(Vec::new()) };
-    let (drivers, commands) = (plan.drivers(), plan.operator_commands());
+    let drivers = plan.drivers();
+    let commands = plan.operator_commands();
     parse::statements(script.text(), &plan.nodes, &drivers, commands.as_deref(), Rollout::of(plan))
 }
 
 /// The statements of a script that may name any host of a plan.
 pub(crate) fn in_plan(text: &str, plan: &Plan) -> Result<Vec<Statement>, ScriptError> {
-    let (drivers, commands) = (plan.drivers(), plan.operator_commands());
+    let drivers = plan.drivers();
+    let commands = plan.operator_commands();
     parse::statements(text, &plan.nodes, &drivers, commands.as_deref(), None)
 }
 

@@ -148,6 +148,7 @@ impl State {
         }
         self.entries.push(entry.clone());
         self.is_stopped = self.entries.len() == MAX_ENTRIES;
+
         let is_request = entry.kind == PointKind::Request && !entry.is_reply;
         let Some(number) = entry.connection.filter(|_| is_request) else { return };
         let link = self.links.entry(number).or_default();
@@ -159,6 +160,7 @@ impl State {
             status_end: None,
             reply_end: None,
         });
+
         let (request, digest) = (entry.clone(), entry.content.fingerprint);
         let exchange = Exchange {
             request,

@@ -49,7 +49,8 @@ pub(crate) fn queries(statements: &[&str]) -> Vec<Entry> {
     let mut tracker = Tracker { decoder: Decoder::new(true), ..Tracker::default() };
     let [src, dest] = &["api", STORE].map(NodeId::from);
     let mut write = |second: u64, from: Side, data: &[u8]| {
-        let (at, connection) = (Duration::from_secs(second), Some((0, from)));
+        let at = Duration::from_secs(second);
+        let connection = Some((0, from));
         tracker.read(at, &Payload { time: Time::ZERO + at, src, dest, connection, data }).entries
     };
     write(0, Side::Initiator, b"\0\0\0\x10\0\x03\0\0user\0a\0\0");

@@ -18,7 +18,8 @@ pub(crate) struct StatementDigest(u16);
 impl StatementDigest {
     pub(super) fn of(statement: &[u8]) -> Self {
         let text = String::from_utf8_lossy(statement);
-        let (mut rest, mut tokens) = (&*text, Vec::new());
+        let mut rest = &*text;
+        let mut tokens = Vec::new();
         while !rest.is_empty() && tokens.len() < MAX_TOKENS {
             let token;
             (token, rest) = rest.split_at(token_length(rest));

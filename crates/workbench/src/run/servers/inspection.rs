@@ -49,7 +49,8 @@ pub struct Build {
 pub fn build(file: &ClusterFile) -> Result<Option<Build>, Mistake> {
     let Some(nodes) = file.parse()?.nodes else { return Ok(None) };
     let servers = Servers::with_logs(file, &nodes, Logs::default())?;
-    let (definition, test) = (&servers.definition, servers.hosts.len() - 1);
+    let definition = &servers.definition;
+    let test = servers.hosts.len() - 1;
     let Some(task) = &definition.role_of(test).build else { return Ok(None) };
 
     let scope = servers.scope(test);

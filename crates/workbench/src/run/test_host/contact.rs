@@ -303,6 +303,7 @@ impl Contact {
             };
             self.links.insert(connection.number, link);
         }
+
         let Some(link) = self.links.get_mut(&connection.number) else { return };
         let mut has_failed = false;
         match event {
@@ -345,6 +346,7 @@ impl Contact {
             | ConnectionEvent::TimedOut { .. } => has_failed = true,
             _ => {}
         }
+
         link.is_broken |= has_failed;
         self.has_lost_own_reply |= has_failed && link.is_own && link.asked_at.is_some();
         // The application there may have had no chance to call a server.

@@ -11,7 +11,8 @@ use crate::similarity::signature;
 
 impl CaseFailure {
     pub(super) fn screen(&self, rules: &TestPlan, options: &TestOptions) -> Reason {
-        let (result, is_in_sweep) = (&self.result, rules.is_lenient);
+        let result = &self.result;
+        let is_in_sweep = rules.is_lenient;
         let has_failed_request = self.has_failed_request();
         let is_explained = match is_in_sweep {
             true => self.ends_at_failed_request() || self.is_known_as_honest(&rules.earlier),
@@ -21,6 +22,7 @@ impl CaseFailure {
             CaseResult::CHECK => options.allows_failure || !self.follows_failure,
             _ => result.is_final && !is_in_sweep && is_explained,
         };
+
         let reason = if !self.is_disturbed {
             Reason::Flaky
         } else if !is_in_sweep && !options.allows_failure {
@@ -32,6 +34,7 @@ impl CaseFailure {
         } else {
             self.recorded_reason(&rules.earlier).unwrap_or(Reason::Open)
         };
+
         let worst = match reason {
             Reason::Open if is_in_sweep => CaseVerdict::Wrong,
             Reason::MustPass => CaseVerdict::Review,

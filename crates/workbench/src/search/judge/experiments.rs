@@ -267,7 +267,8 @@ impl<'a, 'r> Experiments<'a, 'r> {
             return Ok(false);
         }
         for change in Vec::from_iter(self.failed.sheltered(self.recovery)) {
-            let (start, account) = (change.at, self.run(change)?);
+            let start = change.at;
+            let account = self.run(change)?;
             let Some(case) = self.counterpart(&account) else { continue };
             let later = Vec::from_iter(case.traffic.streaks.iter().filter(|it| it.end >= start));
             let could_go_on = match later[..] {

@@ -39,7 +39,8 @@ pub(super) fn add_rulings(
     let account = Arc::new(run.facts.account.clone());
     let replay = Replay::of_recorded_run(plan, &account.test.history, &run.faults)?;
     let faults = replay.checked().faults();
-    let (mut effect, mut check) = (KnownEffect::Unknown, None);
+    let mut effect = KnownEffect::Unknown;
+    let mut check = None;
     if has_visible_effect(plan, &account) && !faults.is_empty() {
         let faulted = FaultedRun { plan, account: &account, earlier: &[], faults, recovery };
         match examine(&faulted, baselines, runs) {
@@ -96,7 +97,9 @@ fn of_failures<'a>(
         } else {
             let mut faults = replay.checked().faults().to_vec();
             faults.retain(|fault| fault.period().start <= failure.at);
-            let (account, case, failure) = (Arc::clone(account), case.clone(), failure.clone());
+            let account = Arc::clone(account);
+            let case = case.clone();
+            let failure = failure.clone();
             examine(FailedRun { replay: replay.plan(), account, case, failure, faults })?
         };
         // One bug leaves wrong data to all later cases.

@@ -40,6 +40,7 @@ pub fn baseline(
     let Some(mut plan) = workloads::baseline(plan).filter(|_| glomers_world::HAS_SUPERVISOR) else {
         return Ok(None);
     };
+
     loop {
         let checked =
             CheckedPlan::new(plan.clone()).map_err(ExecuteError::from)?.with_seed(PROBE_SEED);
@@ -47,15 +48,14 @@ pub fn baseline(
         if run.conclusion.validity != Validity::Valid {
             return Err(ProbeError::FailsWithoutFaults(Box::new(checked)));
         }
+
         let first = run.history.iter().find(|operation| operation.is_ok());
         let steps = first.map_or(0, |operation| operation.time_ns) / (STEP_MS * 1_000_000) + 1;
         let length = Duration::from_millis(steps * STEP_MS);
         let runs_twice = plan.operations.as_ref().is_some_and(|planned| planned.len() > 1);
         if length <= plan.time_limit || !runs_twice {
-            return Ok(Some((
-                length,
-                Run { plan: checked, conclusion: run.conclusion, record: () },
-            )));
+            let run = Run { plan: checked, conclusion: run.conclusion, record: () };
+            return Ok(Some((length, run)));
         }
         // The second execution had no time to start.
         plan.time_limit = length;

@@ -62,31 +62,26 @@ fn pauses_of_rivals(hosts: &[PlannedHost], survey: &Survey) -> Vec<Trial> {
     calls.retain(|it| {
         it.kind == PointKind::Request && it.after_kill_of.is_none() && is_server(&it.src)
     });
+    let words = |src: &NodeId, dest: &NodeId| {
+        let between = calls.iter().filter(|it| it.src == *src && it.dest == *dest);
+        BTreeSet::from_iter(between.map(|it| &it.words))
+    };
+
     let mut trials = Vec::new();
     for point in calls.iter().filter(|it| it.context.repetition == 0 && !it.context.is_routine) {
         let Some(host) = hosts.iter().find(|host| host.name == point.src) else { continue };
         // A rival that waits for the lease sends only some of the same requests.
-        let is_rival = |other: &NodeId| {
-            let words = |src: &NodeId| {
-                BTreeSet::from_iter(
-                    calls
-                        .iter()
-                        .filter(|it| it.src == *src && it.dest == point.dest)
-                        .map(|it| &it.words),
-                )
-            };
-            *other != host.name
-                && (role(hosts, other) == host.role
-                    || !words(other).is_disjoint(&words(&host.name)))
+        let shares_requests = |other: &NodeId| {
+            !words(other, &point.dest).is_disjoint(&words(&host.name, &point.dest))
         };
+        let mut others = hosts.iter().map(|it| &it.name).filter(|name| **name != host.name);
+        let is_rival = |other: &NodeId| role(hosts, other) == host.role || shares_requests(other);
+
         // The test waits for the reply to its own request, so nothing else happens meanwhile.
         let is_in_background = point.context.within.is_none();
-        if is_in_background && host.accepts("pause") && hosts.iter().any(|it| is_rival(&it.name)) {
-            let pause = Action::Outage {
-                kind: Outage::Pause,
-                hosts: vec![host.name.clone()],
-                lasts: MEDIUM,
-            };
+        if is_in_background && host.accepts("pause") && others.any(is_rival) {
+            let hosts = vec![host.name.clone()];
+            let pause = Action::Outage { kind: Outage::Pause, hosts, lasts: MEDIUM };
             trials.push(Trial::new(pause, Some(point), survey.duration));
         }
     }

@@ -217,7 +217,8 @@ fn repeated_losses(plan: &Plan, survey: &Survey) -> Vec<Trial> {
     };
     let trial = |((src, dest), requests): ((&NodeId, &NodeId), BTreeSet<&String>)| {
         let requests = requests.into_iter().take(MAX_REPEATED_REQUESTS).cloned().collect();
-        let (src, dest) = (src.clone(), dest.clone());
+        let src = src.clone();
+        let dest = dest.clone();
         Trial::new(
             Action::RepeatedLosses { src, dest, requests, executions },
             None,

@@ -81,8 +81,10 @@ pub(in crate::search) fn points(
     cases: &[CaseRun],
     words_of: impl Fn(&Entry) -> String,
 ) -> Vec<Point> {
-    let (mut known, mut groups) = (BTreeMap::new(), Vec::<Group>::new());
-    let (mut connections, mut seen) = (BTreeMap::new(), BTreeMap::new());
+    let mut known = BTreeMap::new();
+    let mut groups = Vec::<Group>::new();
+    let mut connections = BTreeMap::new();
+    let mut seen = BTreeMap::new();
     let mut transactions = Transactions::default();
     let first_end =
         cases.iter().find(|case| case.execution.index > 0).map(|case| case.execution.start);
@@ -90,10 +92,14 @@ pub(in crate::search) fn points(
     let writes = executed.iter().filter(|&&index| causes_sync(entries, index));
     let writes = BTreeSet::from_iter(writes.map(|&index| words_of(&entries[index])));
     let enclosing = enclosing_requests(entries);
+
     // A direct call has no connection that could fail.
     for index in executed.into_iter().filter(|&index| !entries[index].content.is_mark) {
-        let (entry, within) = (&entries[index], enclosing[index].map(&words_of));
-        let (words, mut context, mut position) = (words_of(entry), Context::default(), usize::MAX);
+        let entry = &entries[index];
+        let within = enclosing[index].map(&words_of);
+        let words = words_of(entry);
+        let mut context = Context::default();
+        let mut position = usize::MAX;
         if entry.kind == PointKind::Request {
             let is_synced = causes_sync(entries, index);
             let writes = transactions.observe(entry.connection, &words, is_synced);
@@ -102,24 +108,29 @@ pub(in crate::search) fn points(
             let count = connections.entry(entry.connection).or_insert(entry.content.position);
             (position, *count) = (*count, *count + 1);
         }
+
         let candidates = cases.iter().filter(|case| case.period.contains(&entry.at));
         let likely = likely_case(cases, entry.at);
         let case = likely.or_else(|| candidates.clone().min_by_key(|case| case.is_shared));
         context.case = likely.map(|case| case.name.clone());
         context.is_shared = likely.is_none() && case.is_some_and(|case| case.is_shared);
         context.has_sleep = case.is_some_and(|case| case.traffic.has_slept);
+
         let roles = (role(hosts, &entry.src), role(hosts, &entry.dest));
         // Each route has its own code for the error of a write. A commit need not cause a sync.
         let is_write = writes.contains(&words) || is_commit(&words);
         let route = within.clone().filter(|_| !is_sync(entry) && is_write);
         let request = (entry.kind, roles, words.clone(), context.after.clone(), route);
         context.within.clone_from(&within);
+
+        // Outside the first execution's cases, only a new request is a point.
         let is_later =
             first_end.is_some_and(|end| end <= entry.at) || case.is_none() && !cases.is_empty();
         let earlier = *seen.entry(request.clone()).and_modify(|count| *count += 1).or_insert(0);
         if earlier > 0 && is_later {
             continue;
         }
+
         let owner = match case.filter(|_| context.is_shared) {
             Some(case) => Owner::Unknown(case.period.start, earlier % candidates.count()),
             None => Owner::Known(context.case.clone()),
@@ -130,6 +141,7 @@ pub(in crate::search) fn points(
         });
         groups[group].add(index, position, within.as_deref());
     }
+
     let mut repetitions = BTreeMap::new();
     for ((request, _), group) in &known {
         repetitions.entry(request).or_insert_with(Vec::new).push(*group);
@@ -157,6 +169,7 @@ fn choose(
                 && requests_beside(&entries[indices[0]]) > HANDSHAKE_REQUESTS
                 && !causes_sync(entries, indices[0])
         });
+
         for (repetition, &group) in same.iter().step_by(same.len().div_ceil(MAX_CASES)).enumerate()
         {
             groups[group].context.is_routine = is_fixture || is_handshake;
@@ -164,6 +177,7 @@ fn choose(
             chosen.push((repetition, group));
         }
     }
+
     chosen.sort_unstable();
     chosen.into_iter().take(MAX_POINTS).map(|(_, group)| groups[group].to_point(entries)).collect()
 }
@@ -223,6 +237,7 @@ impl Group {
         let Entry { kind, src, dest, .. } = entries[self.indices[0]].clone();
         let (own, writing_occurrence) = self.sample(entries);
         let middle = own[writing_occurrence.unwrap_or((own.len() - 1) / 2)].1;
+
         let reply = (middle..)
             .zip(&entries[middle..])
             .skip(1)
@@ -230,11 +245,13 @@ impl Group {
         let reply = reply
             .filter(|(_, it)| it.is_reply && kind == PointKind::Request)
             .map(|(index, _)| index);
+
         let silence = |index: usize, host: &NodeId| {
             let mut later = entries[index + 1..].iter().filter(|it| !is_sync(it));
             let next = later.find(|it| host == if it.is_reply { &it.dest } else { &it.src });
             next.map_or(Duration::ZERO, |next| next.at.saturating_sub(entries[index].at))
         };
+
         Point {
             occurrences: own.iter().map(|&(count, index)| (count, entries[index].at)).collect(),
             is_answered: reply.is_some(),
@@ -303,7 +320,8 @@ fn ends_exchange(request: &Entry, later: &Entry) -> bool {
 /// The entries after a request, up to and including its reply, or the request that takes its place.
 fn exchange(entries: &[Entry], index: usize) -> &[Entry] {
     const MAX_LENGTH: usize = 200;
-    let (request, later) = (&entries[index], &entries[index + 1..]);
+    let request = &entries[index];
+    let later = &entries[index + 1..];
     let end = later.iter().take(MAX_LENGTH).position(|it| ends_exchange(request, it));
     end.map_or(&[], |end| &later[..=end])
 }

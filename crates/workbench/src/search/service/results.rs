@@ -43,7 +43,8 @@ fn stored(result: &CaseResult, attempt: usize) -> CaseResult {
 fn survivors<'a>(cases: &'a [CaseRun], account: &Account) -> Vec<&'a str> {
     let is_met = |period: &Range<Duration>| {
         let Some(first_write) = account.test.writes_in(period).first() else { return false };
-        let (start, end) = (account.ready + *first_write, account.ready + period.end);
+        let start = account.ready + *first_write;
+        let end = account.ready + period.end;
         account.hits().any(|fault| fault.start < end && start <= fault.end)
     };
     let mut candidates = cases.iter().filter(|case| !case.has_failed() && is_met(&case.period));
@@ -57,7 +58,8 @@ fn survivors<'a>(cases: &'a [CaseRun], account: &Account) -> Vec<&'a str> {
 
 /// The part of a case's period in which no other case can have run.
 fn own_period(case: &CaseRun, cases: &[CaseRun]) -> Range<Duration> {
-    let (mut own, middle) = (case.period.clone(), (case.period.start + case.period.end) / 2);
+    let mut own = case.period.clone();
+    let middle = (case.period.start + case.period.end) / 2;
     for CaseRun { period, .. } in cases.iter().filter(|other| other.is_named()) {
         if period.end <= middle {
             own.start = own.start.max(period.end);

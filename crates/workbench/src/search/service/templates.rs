@@ -74,7 +74,8 @@ impl<'a> Comparison<'a> {
 
     /// Adds the most similar message that the case has reported from the same position.
     fn add(&mut self, rerun: &Conclusion) {
-        let (own, position) = (self.assertion.literal(), self.assertion.position());
+        let own = self.assertion.literal();
+        let position = self.assertion.position();
         let failures = rerun.facts.account.test.failures().filter(|it| it.result.case == self.case);
         let closest = failures
             .filter_map(|failure| failure.result.assertion.as_ref())

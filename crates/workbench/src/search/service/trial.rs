@@ -175,6 +175,7 @@ impl Trial {
             plan.time_limit = (2 * self.duration + SLACK) * executions as u32;
             return plan;
         }
+
         let first_kill = self.first_kill().map(|host| kill_midway(host, self.duration));
         let expected = self.aim().map_or(self.duration, |(_, at)| at);
         // The probe may have seen the point in a second execution.
@@ -184,6 +185,7 @@ impl Trial {
         }
         plan.nemesis_script =
             Some(FaultScript::new(first_kill.unwrap_or_default() + &self.script(base)));
+
         let window = Duration::from_secs((2 * expected + SLACK).as_secs() + 1);
         plan.time_limit = window
             + match self.action {
@@ -199,6 +201,7 @@ impl Trial {
                 (1..=count as u32).map(|index| PlannedOperation { at: at(index), ..execution(0) });
             plan.operations.get_or_insert_default().extend(further);
         }
+
         if let Some(Point { context, .. }) = &self.point
             && let Some(case) = context.case.clone()
         {
@@ -220,7 +223,8 @@ impl Trial {
         hosts: &[PlannedHost],
         alone: &Account,
     ) -> Option<Self> {
-        let (mut old, cases) = (self.point.clone()?, &alone.test.cases);
+        let mut old = self.point.clone()?;
+        let cases = &alone.test.cases;
         let duration = cases.iter().map(|case| case.period.end).max()?;
         (old.context.case, old.context.alone) = (Some(case.to_owned()), Some(duration));
         let found = old.counterpart(hosts, &alone.requests, cases);
@@ -312,7 +316,8 @@ impl Trial {
     }
 
     pub(in crate::search) fn script(&self, plan: &Plan) -> String {
-        let (start, downtime) = (self.start(self.delay()), Span(DOWNTIME));
+        let start = self.start(self.delay());
+        let downtime = Span(DOWNTIME);
         match (&self.action, &self.point) {
             (Action::Outage { kind, hosts, lasts }, _) => {
                 let fault = match kind {

@@ -62,7 +62,8 @@ fn start_with(plan: &mut Plan, setting: &VariedSetting, index: usize) {
 /// Moves the hosts to the next value, and perhaps back. The stops alternate with the other
 /// episodes, which thus attack a cluster of mixed versions.
 fn add_upgrade(plan: &mut Plan, setting: &VariedSetting) -> Option<String> {
-    let (allowed, old) = (setting.rolling?, setting.index_in(plan));
+    let allowed = setting.rolling?;
+    let old = setting.index_in(plan);
     let new = Some(old + 1).filter(|new| *new < setting.values.len())?;
     let mut random = stream(plan.seed, &format!("rolling {}", setting.name));
     let mut hosts = plan.hosts_of(setting);
@@ -92,7 +93,8 @@ fn add_upgrade(plan: &mut Plan, setting: &VariedSetting) -> Option<String> {
 
 /// Inserts episodes at random positions, in their order, and makes room for them.
 fn interleave(plan: &mut Plan, stops: Vec<Episode>, random: &mut Random) {
-    let (time_before, count) = (plan.episodes.time_limit(), plan.episodes.list.len() as u64);
+    let time_before = plan.episodes.time_limit();
+    let count = plan.episodes.list.len() as u64;
     let mut positions = Vec::from_iter(stops.iter().map(|_| random.below(count + 1) as usize));
     positions.sort_unstable();
     for (position, stop) in positions.into_iter().zip(stops).rev() {

@@ -126,7 +126,8 @@ impl<'a> Lapse<'a> {
 
     pub(super) fn finding(&self) -> Finding {
         let function = excerpt(self.function, 80);
-        let (served, healed) = (seconds(self.last_served_ns), seconds(self.healed_ns));
+        let served = seconds(self.last_served_ns);
+        let healed = seconds(self.healed_ns);
         let requests = count(self.failures.len() as u64, "such request");
         let witness = [self.last_failure().index];
         let Some(node) = self.node else {

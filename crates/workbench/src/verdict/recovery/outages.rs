@@ -234,7 +234,8 @@ fn isolated_node<'a>(entry: &Value, nodes: &'a [NodeId]) -> Option<&'a NodeId> {
     };
     // Of two nodes, each is cut off if the other is.
     let mut isolated = nodes.iter().filter(is_isolated);
-    let (node, other) = (isolated.next(), isolated.next());
+    let node = isolated.next();
+    let other = isolated.next();
     node.filter(|_| other.is_none() && word.as_keyword() == Some("isolated"))
 }
 

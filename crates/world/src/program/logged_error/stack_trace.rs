@@ -32,7 +32,8 @@ impl StackTrace {
 
     /// The trace with which the lines begin.
     pub fn at_start(lines: &[&str]) -> Option<Self> {
-        let (first, next) = (*lines.first()?, lines.get(1).copied());
+        let first = *lines.first()?;
+        let next = lines.get(1).copied();
         if !Self::may_begin(first, next) {
             return None;
         }
@@ -110,7 +111,8 @@ fn stack_start(lines: &[&str]) -> Option<usize> {
 /// The index of the first line that no longer belongs to a stack.
 fn stack_end(lines: &[&str], start: usize) -> usize {
     let continues = |index: &usize| {
-        let (line, next) = (lines[*index], lines.get(index + 1).copied().unwrap_or_default());
+        let line = lines[*index];
+        let next = lines.get(index + 1).copied().unwrap_or_default();
         // The first line of an error in Ruby also has a position.
         let is_frame = is_call(line) && headline(line, None).is_none();
         let is_heading =

@@ -35,7 +35,8 @@ impl Replays<'_> {
         kind: SweepKind,
         report: &Report,
     ) -> Result<Vec<&'static str>, CliError> {
-        let (plan, mut needed) = (self.plan, Vec::new());
+        let plan = self.plan;
+        let mut needed = Vec::new();
         let evidence = report.conclusion.trail.as_ref().map_or(&[][..], |trail| trail.evidence());
         if evidence.contains(&EvidenceKind::StaleSeqKv) && self.passes_with_current_reads()? {
             needed.push(SweepKind::StaleReads.phrase());

@@ -47,7 +47,8 @@ pub(super) fn isolate_fault(
     };
 
     // The shrinker counts its own work, and is stopped here if the CPU time runs out first.
-    let (max_work, stop) = (budget.work_until(END_OF_SHRINKING), signals::cancel().child());
+    let max_work = budget.work_until(END_OF_SHRINKING);
+    let stop = signals::cancel().child();
     let limited = executor.clone().until(&stop);
     let (mut shrunk, work) = shrink_briefly(shrinker, max_work, &limited, &mut |progress| {
         bar.show(0, format!("{} left after {}", progress.size, count(progress.runs, "run")));

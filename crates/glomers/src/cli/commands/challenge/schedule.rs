@@ -109,7 +109,8 @@ impl<'a> Schedule<'a> {
         }
         let mut runs = self.official_runs()?;
         if let Some((plan, settings)) = self.reduced_test(Reduction::Length, ClockKind::Real)? {
-            let (step, display) = (Step::Reduced(Reduction::Length), Display::default());
+            let step = Step::Reduced(Reduction::Length);
+            let display = Display::default();
             runs.push(RealTimeRun { step, plan, settings, is_required: false, display });
         }
         runs.extend(self.seeds_in_real_time(stages)?);
@@ -193,7 +194,9 @@ impl<'a> Schedule<'a> {
         targets: &[&str],
         clock: ClockKind,
     ) -> Result<(CheckedPlan, Settings), CliError> {
-        let (common, mut options, mut more) = (self.common, options.to_owned(), Vec::new());
+        let common = self.common;
+        let mut options = options.to_owned();
+        let mut more = Vec::new();
         match clock {
             ClockKind::Virtual => more.push("--virtual".to_owned()),
             ClockKind::Real if task.challenge.is_some() => options += " --fail-fast",
@@ -255,7 +258,8 @@ impl<'a> Schedule<'a> {
 
     /// The remaining official tests in real time. The terminal shows only the first.
     fn official_runs(&self) -> Result<Vec<RealTimeRun>, CliError> {
-        let (mut runs, noise) = (Vec::new(), &self.common.noise);
+        let mut runs = Vec::new();
+        let noise = &self.common.noise;
         for (index, task) in self.remaining_tests() {
             let (plan, settings) = self.test(task, &task.options, task.targets, ClockKind::Real)?;
             let display = Display {

@@ -134,7 +134,8 @@ impl<'a> Search<'a> {
         let spent = self.budget.spent();
         let end = spent + allowance(END_OF_SEARCH - spent, &Vec::from_iter(later_needs));
 
-        let (progress, summary) = (&mut self.stages[index].1, &mut self.summary);
+        let progress = &mut self.stages[index].1;
+        let summary = &mut self.summary;
         let ended = if stage.sweep.kind.is_of_task() {
             let unlimited = &mut Budget::start(true);
             self.budget.exempt(|| progress.advance(stage, count, end.max(1.0), unlimited, summary))
@@ -177,10 +178,12 @@ impl Progress {
             return Ok(SweepEnd::NoViolation);
         }
 
-        let (kind, first) = (stage.sweep.kind, stage.sweep.seeds.start);
+        let kind = stage.sweep.kind;
+        let first = stage.sweep.seeds.start;
         let total = Some(stage.seed_count());
         let mut bar = SearchProgress::new(kind.phrase(), "seed", total, stage.is_quiet);
-        let (max_work, mut spent) = (budget.work_until(end), budget.spent());
+        let max_work = budget.work_until(end);
+        let mut spent = budget.spent();
         let ended = sweep(stage, first + self.seeds..first + count, max_work, |result, run| {
             budget.charge(run.work());
             let is_first_with_stalls = kind == SweepKind::Stalls && self.seeds == 0;
@@ -222,7 +225,8 @@ fn sweep(
     mut see: impl FnMut(&SeedResult, &UnstoredRun) -> ControlFlow<()>,
 ) -> Result<SweepEnd, CliError> {
     let campaign = stage.campaign(stage.probe()?.clone(), Some(max_work))?;
-    let (executor, backlog) = (stage.executor(), Backlog::default());
+    let executor = stage.executor();
+    let backlog = Backlog::default();
     let mut end = SweepEnd::NoViolation;
     let see = |result: SeedResult, run: Option<UnstoredRun>| {
         let run = run.expect("every run is wanted");

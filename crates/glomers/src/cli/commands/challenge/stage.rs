@@ -67,7 +67,8 @@ impl Stage {
     /// Stores a seed that has failed under virtual time. Within the budget, also shrinks it, and
     /// tests which conditions it needs.
     pub(super) fn explain(&self, run: UnstoredRun, budget: &mut Budget) -> Stop {
-        let (step, plan) = (Step::Seed { stage: self.index, seed: run.seed }, run.plan().clone());
+        let step = Step::Seed { stage: self.index, seed: run.seed };
+        let plan = run.plan().clone();
         let mut failed = match self.settings.store_seed(run) {
             Ok(report) => Failed::new(step, report),
             Err(error) => return Stop::Error(error),
@@ -90,7 +91,8 @@ impl Stage {
         mut plan: CheckedPlan,
         budget: &mut Budget,
     ) -> Result<(), CliError> {
-        let (kind, executor) = (self.sweep.kind, self.executor());
+        let kind = self.sweep.kind;
+        let executor = self.executor();
         if kind.has_many_faults() {
             if !self.is_quiet {
                 let headline = verdict::headline(&failed.report, verdict::columns(&io::stderr()));

@@ -47,7 +47,8 @@ impl Summary {
 
     /// How many runs were skipped to save time, and of how many possible ones, if that is much.
     pub(super) fn much_skipped(&self) -> Option<(u64, u64)> {
-        let (mut skipped, mut possible) = (0, 0);
+        let mut skipped = 0;
+        let mut possible = 0;
         for (fate, runs) in &self.counts {
             let runs: u64 = runs.values().sum();
             if matches!(fate, Fate::OverBudget | Fate::TooLate) {

@@ -139,8 +139,10 @@ impl<'a, R: Run> Pool<'a, R> {
             return Ok(());
         };
 
-        let (run, is_suspect) = (&self.runs[index], &self.suspects[index]);
-        let (cancel, sender) = (signals::cancel().child(), self.sender.clone());
+        let run = &self.runs[index];
+        let is_suspect = &self.suspects[index];
+        let cancel = signals::cancel().child();
+        let sender = self.sender.clone();
         let running = Running { cancel: cancel.clone(), is_abandoned: false, crowded: 0 };
         let execute = move || {
             let outcome = catch_unwind(AssertUnwindSafe(|| run.execute(&cancel, is_suspect)));

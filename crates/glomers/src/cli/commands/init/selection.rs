@@ -70,7 +70,8 @@ impl<'a> Selector<'a> {
     ) -> Result<Result<Selection, Failure>, CliError> {
         let mut further = 0;
         let mut passed: Vec<(String, Box<Rehearsal>)> = Vec::new();
-        let (mut failed, mut isolated) = (Vec::new(), Vec::new());
+        let mut failed = Vec::new();
+        let mut isolated = Vec::new();
 
         for name in draft.candidates.clone().into_iter().take(MAX_CANDIDATES) {
             draft.tests = vec![name.clone()];

@@ -51,7 +51,8 @@ impl Account<'_> {
 
     /// Paragraphs of at most `lines` lines at 80 columns, with the empty line after each.
     pub(super) fn short(&self, lines: usize) -> Short {
-        let (heading, facts) = (self.heading(), self.facts());
+        let heading = self.heading();
+        let facts = self.facts();
         let hint = self.hint().map(|hint| clip(&hint));
         let hint_lines = hint.as_ref().map_or(0, |hint| height(hint) + 1);
         let free = lines.saturating_sub(height(&clip(&heading)) + 1 + hint_lines);

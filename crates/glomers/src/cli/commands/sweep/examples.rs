@@ -53,7 +53,8 @@ impl Example {
             }
             Self::Unstored { run, has_accepted_case } => {
                 let plan = cluster::with_accepted(run.plan().clone(), &acceptance.0)?;
-                let (seed, argv) = (run.seed, shell::with_seeds(&settings.argv, run.seed));
+                let seed = run.seed;
+                let argv = shell::with_seeds(&settings.argv, run.seed);
                 let report = match has_accepted_case {
                     true => Settings { argv, ..settings.clone() }.record(&plan)?,
                     false => run.store(&Request { argv: &argv, ..settings.request(&plan) })?,

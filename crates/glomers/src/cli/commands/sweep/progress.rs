@@ -63,7 +63,8 @@ impl Progress {
 
     /// Shows that this many seeds have results, and that this many of them are invalid.
     pub(super) fn show(&mut self, done: u64, invalid: u64) {
-        let (left, estimate) = (self.budget.map(Budget::left), self.estimate(done));
+        let left = self.budget.map(Budget::left);
+        let estimate = self.estimate(done);
         match &mut self.counter {
             Counter::Seeds(seeds) => seeds.show_with(done, invalid, left),
             Counter::Faults { runs, findings, .. } => {

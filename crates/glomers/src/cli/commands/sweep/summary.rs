@@ -189,7 +189,8 @@ impl<'a> Summary<'a> {
         for (number, row) in (1..).zip(&self.cases.rows) {
             text += &format!("Seeds of finding {number}: {}\n", list(&row.seeds, MAX_LISTED_SEEDS));
         }
-        let (tally, done) = (report.tally(), report.results().len() as u64);
+        let tally = report.tally();
+        let done = report.results().len() as u64;
         text + &format!("{}: {tally}\n\n", count(done.saturating_add(tally.skipped), "seed"))
     }
 

@@ -27,7 +27,8 @@ pub(super) fn verdict(report: &Report, findings: &[Finding<'_>]) -> Option<Strin
         (false, 0) => "; tried",
         (false, _) => "; stopped after",
     };
-    let (tried, planned) = (grouped(tried as u64), count(planned as u64, "fault"));
+    let tried = grouped(tried as u64);
+    let planned = count(planned as u64, "fault");
     let mut line = format!("{} {found}{verb} {tried} of {planned}", headline(tally.validity()));
 
     // Without a finding, this number says how much the verdict is worth.
@@ -39,7 +40,9 @@ pub(super) fn verdict(report: &Report, findings: &[Finding<'_>]) -> Option<Strin
 
 /// `2 bugs, 1 finding to review`. Empty if no finding counts.
 fn describe(findings: &[Finding<'_>]) -> String {
-    let (mut bugs, mut to_review, mut undecided_runs) = (0, 0, 0);
+    let mut bugs = 0;
+    let mut to_review = 0;
+    let mut undecided_runs = 0;
     for finding in findings {
         match (finding.validity, finding.row) {
             (Validity::Invalid, _) => bugs += 1,

@@ -44,7 +44,8 @@ impl Annotation {
         let mut annotations = Vec::new();
         for step in steps.filter(|step| is_central(step)) {
             for line in source_lines(step) {
-                let (title, step) = (title.to_owned(), step.text.clone());
+                let title = title.to_owned();
+                let step = step.text.clone();
                 annotations.push(Self { validity, title, line: line.clone(), step });
             }
         }

@@ -37,7 +37,8 @@ pub(crate) fn commands_for(
     origin: Origin,
     is_last: bool,
 ) -> Vec<(&'static str, String)> {
-    let (conclusion, plan) = (&report.conclusion, plan_of(report));
+    let conclusion = &report.conclusion;
+    let plan = plan_of(report);
     let run = latest(&report.directory).filter(|_| is_last);
     let run = run.unwrap_or_else(|| shell::path(&report.directory));
     let mut rows = Vec::new();

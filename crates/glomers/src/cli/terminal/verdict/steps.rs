@@ -75,9 +75,11 @@ fn lines(trail: &Trail, steps: &[&Step], located: &[&Step], source_rows: usize) 
     let width = widths.filter(|width| *width <= ROUTE_COLUMNS).max().unwrap_or_default();
     let time_width = steps.last().map_or(0, |last| time(last.time.as_ns()).len());
 
-    let (mut lines, mut quoted) = (Vec::new(), Vec::new());
+    let mut lines = Vec::new();
+    let mut quoted = Vec::new();
     for step in steps {
-        let (time, summary) = (format!("{:>time_width$}", time(step.time.as_ns())), step.summary());
+        let time = format!("{:>time_width$}", time(step.time.as_ns()));
+        let summary = step.summary();
         lines.push(match route(step) {
             Some(route) if wrap::width(&route) <= width => {
                 Line::new(format!("{time}{route:width$}  "), &summary.to_string())

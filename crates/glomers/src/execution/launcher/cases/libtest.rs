@@ -88,7 +88,8 @@ impl Program {
         } else if matches!(line, "failures:" | "successes:") {
             self.current = None;
         } else if let Some((name, rest)) = announcement(line).filter(|_| self.current.is_none()) {
-            let (name, span_us) = (name.to_owned(), arrival_us.clone());
+            let name = name.to_owned();
+            let span_us = arrival_us.clone();
             self.current = Some(name.clone());
             self.cases.push(Case { name, status: CaseStatus::Unfinished, span_us });
             self.read(rest, arrival_us.clone());

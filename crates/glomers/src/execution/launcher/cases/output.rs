@@ -48,7 +48,8 @@ impl Output {
         let now_us = arrival_us.end;
         if let Some(name) = line.strip_prefix(SUITE_BEGIN) {
             self.end_suite(None, now_us);
-            let (name, last_lines) = (name.to_owned(), VecDeque::new());
+            let name = name.to_owned();
+            let last_lines = VecDeque::new();
             self.suite = Some(Suite { name, start_us: now_us, last_lines });
             return;
         }

@@ -186,7 +186,8 @@ impl Interpreter {
         let key = ([address, file, name, table], first_line);
 
         if !self.functions.contains_key(&key) {
-            let (file, name) = (string(layout, memory, file)?, string(layout, memory, name)?);
+            let file = string(layout, memory, file)?;
+            let name = string(layout, memory, name)?;
             let function = Function {
                 is_dispatcher: is_dispatcher(&file, &name),
                 file: is_source_file(&file).then_some(file),
@@ -239,8 +240,9 @@ fn string(layout: &Layout, memory: Memory, address: u64) -> Option<String> {
     let field = |offset| memory.u64(address.checked_add(offset)?).ok();
     let length = field(OBJECT_LENGTH).filter(|it| *it <= MAX_STRING_CHARS)? as usize;
     let state = field(STRING_STATE)?;
-    let (width, is_compact, is_ascii) =
-        ((state >> 2 & 7) as usize, state & 32 != 0, state & 64 != 0);
+    let width = (state >> 2 & 7) as usize;
+    let is_compact = state & 32 != 0;
+    let is_ascii = state & 64 != 0;
     if !is_compact || ![1, 2, 4].contains(&width) {
         return None;
     }

@@ -46,7 +46,8 @@ struct Literal<'a> {
 
 impl Table {
     pub(super) fn decode(&mut self, mut block: &[u8]) -> Result<Fields, FrameError> {
-        let (mut fields, block) = (Fields::default(), &mut block);
+        let mut fields = Fields::default();
+        let block = &mut block;
         while let Some(&first) = block.first() {
             // The first bits select one of the representations in section 6.
             let (name, value) = match first {

@@ -241,7 +241,8 @@ impl Direction {
 impl<'a> Frame<'a> {
     fn parse(Message { bytes, length }: Message<'a>) -> Option<Self> {
         let (header, rest) = bytes.split_first_chunk::<HEADER_BYTES>()?;
-        let (kind, flags) = (header[3], header[4]);
+        let kind = header[3];
+        let flags = header[4];
         let is_padded = matches!(kind, DATA | HEADERS | PUSH_PROMISE) && flags & PADDED != 0;
         let padding = if is_padded { usize::from(*rest.first()?) } else { 0 };
         let prefix = match kind {

@@ -88,7 +88,8 @@ impl Session for MySql {
             return Ok(());
         }
 
-        let (sequence, body) = (bytes[HEADER_BYTES - 1], &bytes[HEADER_BYTES..]);
+        let sequence = bytes[HEADER_BYTES - 1];
+        let body = &bytes[HEADER_BYTES..];
         match (is_client, is_long) {
             (true, _) => self.read_request(sequence, body, output),
             // Only a row can be this long, and it may begin like an EOF packet.

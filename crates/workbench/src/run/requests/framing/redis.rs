@@ -119,7 +119,8 @@ impl Redis {
     }
 
     fn read_reply(&mut self, message: &[u8], output: &mut Output) -> Result<(), FrameError> {
-        let (kind, value) = (message[0], &mut self.value);
+        let kind = message[0];
+        let value = &mut self.value;
         match value.open.len() {
             0 => *value = Value { kind, ..Value::default() },
             1 => {

@@ -68,7 +68,8 @@ impl Migration<'_> {
 
     fn migrate(&mut self) -> Result<(), PrepareError> {
         let index = self.servers.hosts.len() - 1;
-        let (host, name) = (self.start(index)?, self.servers.hosts[index].clone());
+        let host = self.start(index)?;
+        let name = self.servers.hosts[index].clone();
         self.servers.start_task(&mut self.world, host, MIGRATE);
 
         // The launcher enforces the test's timeout.
@@ -119,7 +120,8 @@ impl Migration<'_> {
     }
 
     fn start(&mut self, index: usize) -> Result<HostIndex, RunError> {
-        let (name, mut launcher) = (self.servers.hosts[index].clone(), self.launcher.clone());
+        let name = self.servers.hosts[index].clone();
+        let mut launcher = self.launcher.clone();
         launcher.directory.as_mut_os_string().push(format!("-{MIGRATE}-{index}"));
         launcher.log_file.as_mut_os_string().push(format!("-{index}"));
         let directory = launcher.directory.clone();

@@ -67,7 +67,8 @@ impl<'a> Reference<'a> {
 
     pub(super) fn compare(&self, actual: &Data, moment: Moment) -> Mismatch {
         let expected = if moment == Moment::Before { self.before } else { self.after };
-        let (mut mismatch, unchanged) = (Mismatch::default(), Change::default());
+        let mut mismatch = Mismatch::default();
+        let unchanged = Change::default();
         for (table, sides) in actual.since(expected, &self.noise.random_words) {
             let change = self.changes.get(&table).unwrap_or(&unchanged);
             let comparison =
@@ -173,7 +174,8 @@ impl TableComparison<'_> {
 
     /// Why a field may differ without a fault, if it may.
     fn variation(&self, actual: &Record, expected: &Record, field: &str) -> Option<Variation> {
-        let (value, usual) = (actual.get(field), expected.get(field));
+        let value = actual.get(field);
+        let usual = expected.get(field);
         let before = self.change.earlier.get(expected).map(|record| record.get(field));
         let is_extended_again = self.moment == Moment::After
             && before.is_some_and(|before| self.clock.is_extended_again(value, usual, before));
@@ -229,7 +231,8 @@ impl TableComparison<'_> {
 
     /// How a field deviates from the data after the operation.
     fn deviation(&self, actual: &Record, expected: &Record, field: &str) -> Deviation {
-        let (value, usual) = (actual.get(field), expected.get(field));
+        let value = actual.get(field);
+        let usual = expected.get(field);
         let before = self.change.earlier.get(expected).map(|record| record.get(field));
         if before == Some(value) {
             return Deviation::Missing;

@@ -75,7 +75,8 @@ impl Data {
 
 /// The items that only the first of two sorted multisets has, and those of only the second.
 fn subtract<'a, T: Ord>(one: &'a [T], other: &'a [T]) -> [Vec<&'a T>; 2] {
-    let (mut only_in_one, mut only_in_other) = (Vec::new(), Vec::new());
+    let mut only_in_one = Vec::new();
+    let mut only_in_other = Vec::new();
     let mut other = other.iter().peekable();
     for item in one {
         while let Some(smaller) = other.next_if(|it| *it < item) {

@@ -97,7 +97,8 @@ pub(super) fn examine(
     let layout = Layout::of(usual_run, usual_case, start);
     let parts = &baselines.parts(run.plan, runs)?;
     let steps = |run| Steps::of(run, case.execution.index, layout, parts).ok_or(Gap::NoOperation);
-    let (usual, actual) = (steps(usual_run)?, steps(run.account)?);
+    let usual = steps(usual_run)?;
+    let actual = steps(run.account)?;
     let operation = Operation::find(&usual, &actual, start, case).ok_or(Gap::NoOperation)?;
     let encounter = &Encounter { case, usual, actual, operation, start };
     if let Some(gap) = encounter.obstacle(layout, &stores) {
@@ -132,7 +133,8 @@ pub(super) fn examine(
 
 impl Examination<'_, '_> {
     fn anomaly(&mut self) -> Result<Option<Anomaly>, Stop> {
-        let (wait, mut noise) = (self.wait(REPAIR_TIME)?, Noise::default());
+        let wait = self.wait(REPAIR_TIME)?;
+        let mut noise = Noise::default();
         let mut finding = match self.compare(wait, &mut noise)? {
             Some(early) => self.compare_later(early, &noise)?,
             None => None,
@@ -145,7 +147,8 @@ impl Examination<'_, '_> {
         }
 
         // The traffic does not show where one of several requests ends, or one call of a library.
-        let (encounter, is_direct) = (self.encounter, self.encounter.is_direct(self.stores));
+        let encounter = self.encounter;
+        let is_direct = self.encounter.is_direct(self.stores);
         let has =
             |finding: &Finding, kind| finding.differences.iter().any(|it| it.deviation == kind);
         if encounter.operation.is_concurrent() {
@@ -173,7 +176,8 @@ impl Examination<'_, '_> {
 
     /// `None` if the data is right. Learns about the noise only as much as that takes.
     fn compare(&mut self, wait: Wait, noise: &mut Noise) -> Result<Option<Finding>, Stop> {
-        let (actual, after) = (self.read_faulted(wait)?, self.read(self.cut_after(), wait)?);
+        let actual = self.read_faulted(wait)?;
+        let after = self.read(self.cut_after(), wait)?;
 
         // Only the earlier data tells a long delay from a deadline that was extended twice.
         let prompt = actual.with_strict_clock();
@@ -231,8 +235,8 @@ impl Examination<'_, '_> {
             Err(Stop::NotJudged(_)) => return Ok(Some(early)),
             reading => reading?,
         };
-        let (before, after) =
-            (self.read(self.cut_before(*step), wait)?, self.read(self.cut_after(), wait)?);
+        let before = self.read(self.cut_before(*step), wait)?;
+        let after = self.read(self.cut_after(), wait)?;
         let expired = self
             .read(self.cut_after(), early.wait)?
             .tables_with_more_than(&after, &noise.random_words);
@@ -289,6 +293,7 @@ impl Examination<'_, '_> {
         if is_related(&own, differences) || is_write && self.answer == Answer::Failed {
             return Ok(None);
         }
+
         let mut last_write = None;
         for step in self.encounter.earlier_steps().take(MAX_EARLIER_STEPS) {
             let data = self.read(self.cut_before(step), wait)?;
@@ -307,7 +312,8 @@ impl Examination<'_, '_> {
     /// A number that the operation has changed twice, in a record that expires before the wait
     /// ends. A rate limit has such counters. Only a repeated request can have done that.
     fn expired_repetition(&mut self, wait: Wait) -> Result<Option<Finding>, Stop> {
-        let (step, after_cut) = (self.encounter.operation.usual.start, self.cut_after());
+        let step = self.encounter.operation.usual.start;
+        let after_cut = self.cut_after();
         let requests = |Cut { run, at, .. }: Cut<'_>| {
             let requests = run.exchanges.iter().map(|exchange| &exchange.request);
             requests.filter(|it| it.at <= at && self.stores.contains(&it.dest)).count()
@@ -320,7 +326,8 @@ impl Examination<'_, '_> {
         let Some(after) = readings::data(&*self.replay(after_cut, Wait::None)?) else {
             return Ok(None);
         };
-        let (late, noise) = (self.read(after_cut, wait)?, Noise::default());
+        let late = self.read(after_cut, wait)?;
+        let noise = Noise::default();
         let expiring = after.tables_with_more_than(&late, &noise.random_words);
         if expiring.is_empty() {
             return Ok(None);

@@ -119,6 +119,7 @@ impl Noise {
                     updates.push((new, Some(fields)));
                 }
             }
+
             let additions = sides.new.into_iter().map(|record| (record, None));
             for (mut like, fields) in updates.into_iter().chain(additions) {
                 like.fields.retain(|name, value| {

@@ -173,7 +173,8 @@ impl<'a> Steps<'a> {
 
     /// The step with this index, and all that are in flight together with it.
     fn group(&self, index: usize) -> Range<usize> {
-        let (mut start, mut busy_until) = (0, Duration::ZERO);
+        let mut start = 0;
+        let mut busy_until = Duration::ZERO;
         for (position, step) in self.all.iter().enumerate() {
             if step.at() >= busy_until {
                 if position > index {
@@ -197,7 +198,8 @@ impl Operation {
     ) -> Option<Self> {
         let index = usual.all.partition_point(|step| step.at() < start).checked_sub(1)?;
         let group = usual.group(index);
-        let (own, following) = (&usual.all[group.clone()], &usual.all[group.end..]);
+        let own = &usual.all[group.clone()];
+        let following = &usual.all[group.end..];
         let first_end = group.end.min(actual.all.len());
 
         // How far the test follows its usual sequence from an index on. The end counts as a step.

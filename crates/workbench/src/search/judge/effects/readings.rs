@@ -107,7 +107,8 @@ impl Cut<'_> {
 
 /// The data of the stores whose `state` has succeeded in a replay. `None` if there is none.
 pub(super) fn data(replay: &Account) -> Option<Data> {
-    let (mut stores, mut clock) = (BTreeMap::new(), None);
+    let mut stores = BTreeMap::new();
+    let mut clock = None;
     for snapshot in &replay.snapshots {
         if let Ok(lines) = &snapshot.lines {
             stores.insert(snapshot.host.clone(), Arc::clone(lines));

@@ -150,8 +150,10 @@ fn of_insert(line: &str) -> Option<Record> {
 
 /// The values of a list in SQL, without their quotes.
 fn sql_values(list: &str) -> Vec<String> {
-    let (mut values, mut value) = (Vec::new(), String::new());
-    let (mut characters, mut is_quoted) = (list.chars(), false);
+    let mut values = Vec::new();
+    let mut value = String::new();
+    let mut characters = list.chars();
+    let mut is_quoted = false;
     while let Some(character) = characters.next() {
         match character {
             '\\' if is_quoted => value.extend(characters.next()),

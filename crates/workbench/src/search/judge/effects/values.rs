@@ -43,7 +43,8 @@ impl Clock {
     /// excuses `updated_at` and a renewed lease, but not a ticket that was extended twice.
     pub(super) fn is_only_timing(self, one: &str, other: &str) -> bool {
         let Some((one, other)) = self.time(one).zip(self.time(other)) else { return false };
-        let (now, elapsed) = (self.now.as_secs_f64(), self.elapsed.as_secs_f64());
+        let now = self.now.as_secs_f64();
+        let elapsed = self.elapsed.as_secs_f64();
         let is_present = (now - elapsed..=now).contains(&one.max(other));
         is_present || (one - other).abs() <= elapsed
     }

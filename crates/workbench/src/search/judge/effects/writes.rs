@@ -53,7 +53,8 @@ impl Commits {
         let late = requests[1].iter().filter(|(it, _)| it.synced_at > Some(idle_from));
         let idle = BTreeSet::from_iter(late.map(|(_, name)| name));
 
-        let (mut names, mut awaited) = ([Vec::new(), Vec::new()], Vec::new());
+        let mut names = [Vec::new(), Vec::new()];
+        let mut awaited = Vec::new();
         for (side, (_, period)) in runs.iter().enumerate() {
             for (exchange, name) in &requests[side] {
                 let is_awaited = period.contains(&exchange.request.at);
@@ -63,7 +64,9 @@ impl Commits {
                 let is_write = is_commit || is_awaited && is_unsynced_write(name);
                 if is_write && (!idle.contains(name) || is_awaited && is_related) {
                     names[side].push(name.clone());
-                    awaited.extend(is_awaited.then(|| name.clone()));
+                    if is_awaited {
+                        awaited.push(name.clone());
+                    }
                 }
             }
         }
@@ -132,6 +135,7 @@ fn has_command(name: &str, command: &str) -> bool {
 /// Whether the name of a request has the words of a table, without its schema.
 fn mentions(name: &str, table: &str) -> bool {
     let table = table.rsplit('.').next().unwrap_or(table);
-    let (words, name) = (Vec::from_iter(parts(table)), Vec::from_iter(parts(name)));
+    let words = Vec::from_iter(parts(table));
+    let name = Vec::from_iter(parts(name));
     !words.is_empty() && name.windows(words.len()).any(|window| window == words)
 }

@@ -128,7 +128,8 @@ impl Campaign {
         }
 
         // The planned faults have the first positions.
-        let (number, planned) = (self.position(seed.number) + 1, self.size.trials as u64);
+        let number = self.position(seed.number) + 1;
+        let planned = self.size.trials as u64;
         let label = if number <= planned {
             format!("fault {number} of {planned}")
         } else {

@@ -24,7 +24,8 @@ pub(super) fn measure(
     subject: &mut Subject,
     executor: &Executor<'_>,
 ) -> Result<Redundancy, ExecuteError> {
-    let (replicas, recovery) = (replicas(&plan), plan.recovery);
+    let replicas = replicas(&plan);
+    let recovery = plan.recovery;
     let may_cut = plan.hosts().iter().all(|it| it.kind.is_driver() || it.accepts("partition"));
     let Some(first) = replicas.first().filter(|_| may_cut) else {
         return Ok(Redundancy::default());

@@ -85,7 +85,8 @@ impl CaseRow {
         let is_repeated = |name: &str| all.contains(&Write::new(name, WriteOutcome::Repeated));
         writes.retain(|it| it.outcome != WriteOutcome::Committed || !is_repeated(&it.name));
         let writes = writes.chunk_by(Write::eq).map(|equal| {
-            let (outcome, name) = (equal[0].outcome.name(), label(&equal[0].name));
+            let outcome = equal[0].outcome.name();
+            let name = label(&equal[0].name);
             match equal.len() {
                 1 => (outcome, name),
                 times => (outcome, format!("{name} ({times} times)")),

@@ -34,7 +34,8 @@ fn plan(turn: &Turn<'_>) -> Draft {
     if !has_loops(turn.setup) {
         return selection::plan_or(turn, limits::CRASHES, at_random);
     }
-    let (round, index) = (turn.number / LOOP_PERIOD, turn.number % LOOP_PERIOD);
+    let round = turn.number / LOOP_PERIOD;
+    let index = turn.number % LOOP_PERIOD;
     if index == LOOP_TURN {
         return crash_loop(&Turn { number: round, ..*turn });
     }

@@ -13,7 +13,8 @@ const NO_LOCATION: u8 = 15;
 
 /// 3.9: pairs of the distance to the next start of a line, and the change of the line there.
 pub(super) fn in_starts(table: &[u8], offset: u64) -> Option<i64> {
-    let (mut start, mut line) = (0, 0);
+    let mut start = 0;
+    let mut line = 0;
     for &[distance, change] in table.as_chunks().0 {
         start += u64::from(distance);
         if start > offset {
@@ -26,7 +27,8 @@ pub(super) fn in_starts(table: &[u8], offset: u64) -> Option<i64> {
 
 /// 3.10: pairs of the length of a range, and the change of the line at its start.
 pub(super) fn in_ranges(table: &[u8], offset: u64) -> Option<i64> {
-    let (mut end, mut line) = (0, 0);
+    let mut end = 0;
+    let mut line = 0;
     for &[length, change] in table.as_chunks().0 {
         let has_line = change.cast_signed() != NO_LINE;
         end += u64::from(length);
@@ -43,7 +45,8 @@ pub(super) fn in_ranges(table: &[u8], offset: u64) -> Option<i64> {
 /// Since 3.11: entries whose first byte alone has the highest bit set. That byte has the entry's
 /// kind, and its number of two-byte code units.
 pub(super) fn in_locations(table: &[u8], offset: u64) -> Option<i64> {
-    let (mut end, mut line) = (0, 0);
+    let mut end = 0;
+    let mut line = 0;
     for entry in table.chunk_by(|_, next| next & 0x80 == 0) {
         let kind = entry[0] >> 3 & 15;
         end += 2 * (u64::from(entry[0] & 7) + 1);

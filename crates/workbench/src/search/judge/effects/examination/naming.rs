@@ -23,8 +23,8 @@ impl Examination<'_, '_> {
             return Ok(Effect::new(RECOVERY.to_owned(), true, Vec::new(), differences, remains));
         }
 
-        let (first, cuts) =
-            (&self.encounter.usual.all[step], [self.faulted_cut(), self.cut_after()]);
+        let first = &self.encounter.usual.all[step];
+        let cuts = [self.faulted_cut(), self.cut_after()];
         let replays = [self.faulted_replay(wait)?, self.replay(cuts[1], wait)?];
         let is_own = step == self.encounter.operation.usual.start;
         let runs = [0, 1].map(|side| {
