@@ -75,7 +75,7 @@ fn a_correct_node_passes() {
     ] {
         describe(&sandbox, traits, "", CLIENT);
         let ended = sweep(&sandbox, &format!("{LIGHT} --seeds 0..10"));
-        assert_eq!(ended.expect_code(0).stdout.contains("keep files"), is_crashed, "{traits}");
+        assert_eq!(ended.expect_code(0).stdout.contains("store data"), is_crashed, "{traits}");
     }
 }
 

@@ -4,6 +4,22 @@ use std::borrow::Cow;
 
 use serde::Deserialize;
 
+/// The word before a name at the start of a sentence. Nodes are numbered, as in `n0`, but a cluster
+/// file names its hosts. Other text may follow the name.
+///
+/// ```
+/// use glomers_protocol::internal::node_or_host;
+///
+/// assert_eq!(["n0", "n12-client", "c3"].map(node_or_host), ["Node"; 3]);
+/// assert_eq!(["api", "db1", "nats0"].map(node_or_host), ["Host"; 3]);
+/// ```
+pub fn node_or_host(name: &str) -> &'static str {
+    match name.as_bytes() {
+        [b'n' | b'c', b'0'..=b'9', ..] => "Node",
+        _ => "Host",
+    }
+}
+
 /// The `type` of a body that is known to be JSON, if it is a string. Unlike [`crate::Header`], this
 /// does not check the other reserved keys.
 pub fn message_type(body: &str) -> Option<Cow<'_, str>> {

@@ -4,6 +4,7 @@ use std::fmt;
 use std::net::SocketAddrV4;
 
 use glomers_node::NodeId;
+use glomers_protocol::internal::node_or_host;
 use glomers_protocol::text::{escape, excerpt, grouped};
 
 /// How much of a claimed name is kept, in characters.
@@ -68,38 +69,38 @@ impl NoteKind {
 
 impl fmt::Display for Note {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let node = escape(self.node.as_str());
+        let node = format!("{} {}", node_or_host(self.node.as_str()), escape(self.node.as_str()));
         match &self.kind {
             NoteKind::Lockstep { notice } => {
-                write!(formatter, "Node {node} under virtual time: {}.", escape(notice))
+                write!(formatter, "{node} under virtual time: {}.", escape(notice))
             }
             NoteKind::BusyTimer { per_s } => write!(
                 formatter,
-                "Node {node} woke up {} times per virtual second while it was idle, which slows \
+                "{node} woke up {} times per virtual second while it was idle, which slows \
                  the run. It is polling, or has a timer shorter than a millisecond.",
                 grouped(*per_s)
             ),
             NoteKind::IgnoredState { reason } => {
-                write!(formatter, "Node {node} showed a state that was not recorded: {reason}.")
+                write!(formatter, "{node} showed a state that was not recorded: {reason}.")
             }
             NoteKind::LoopbackListener { address } => write!(
                 formatter,
-                "Node {node} refused a connection, because it listens on {address}, which other \
+                "{node} refused a connection, because it listens on {address}, which other \
                  hosts can't reach. Make it listen on 0.0.0.0, or on `{{ip}}` in a cluster file."
             ),
             NoteKind::ExitAfterFailedSync => write!(
                 formatter,
-                "Node {node} exited after an injected failure of its disk, which is allowed, and \
+                "{node} exited after an injected failure of its disk, which is allowed, and \
                  was restarted."
             ),
             NoteKind::UnmetTrigger { statement } => write!(
                 formatter,
-                "Node {node} never triggered `{}`, so that statement had no effect.",
+                "{node} never triggered `{}`, so that statement had no effect.",
                 escape(statement)
             ),
             NoteKind::ForeignSource { claimed } => write!(
                 formatter,
-                "Node {node} sent a message whose `src` is \"{claimed}\", not its own name. This \
+                "{node} sent a message whose `src` is \"{claimed}\", not its own name. This \
                  is allowed, for example to forward a client's request. Otherwise, check that \
                  replies swap `src` and `dest`."
             ),

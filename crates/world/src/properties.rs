@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use glomers_node::sans_io::{Agreements, Assertion, Comparison, Disagreement, KeyedValue};
 use glomers_node::{NodeId, Time};
+use glomers_protocol::internal::node_or_host;
 use glomers_protocol::text::{escape, excerpt};
 
 /// The maximum number of distinct messages that are tracked.
@@ -146,7 +147,8 @@ impl Properties {
                 return None;
             }
             let sentence = format!(
-                "Node {} violated one of its assertions: {assertion}.",
+                "{} {} violated one of its assertions: {assertion}.",
+                node_or_host(node.as_str()),
                 escape(node.as_str())
             );
             self.violations.push(PropertyViolation {

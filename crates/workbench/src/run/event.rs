@@ -6,6 +6,7 @@ use std::time::Duration;
 use glomers_check::Operation;
 use glomers_node::Time;
 use glomers_protocol::NodeId;
+use glomers_protocol::internal::node_or_host;
 use glomers_world::{ExitReport, World};
 
 use super::account::Account;
@@ -121,7 +122,8 @@ impl fmt::Display for Event<'_> {
                 write!(formatter, "{at_s:.3} s  {what}: {}", excerpt(fault, FAULT_CHARS))
             }
             Self::NodeExited { exit } => {
-                write!(formatter, "Node {} {}", exit.node, exit.status_in_words())
+                let noun = node_or_host(exit.node.as_str());
+                write!(formatter, "{noun} {} {}", exit.node, exit.status_in_words())
             }
             Self::ProtocolViolation { text } | Self::AssertionViolated { text } => {
                 formatter.write_str(text)

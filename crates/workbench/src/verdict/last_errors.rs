@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use glomers_check::{Finding, RemarkKind, Validity};
 use glomers_protocol::NodeId;
+use glomers_protocol::internal::node_or_host;
 use glomers_world::internal::spin_duration;
 use glomers_world::{
     LoggedError, ProtocolViolations, StuckThread, ViolationKind, World, client_name,
@@ -107,11 +108,12 @@ pub(super) fn report(
     let errors: Vec<&LastError> = errors.iter().filter(is_relevant).collect();
     let Some(LastError { node, error, .. }) = errors.first() else { return };
     let LoggedError { summary, lines, .. } = error;
+    let noun = node_or_host(node.as_str());
     let mut sentence = match errors.len() {
-        1 => format!("Node {node} logged an error and kept running: {summary}"),
+        1 => format!("{noun} {node} logged an error and kept running: {summary}"),
         _ => {
             let nodes = listed(errors.iter().map(|error| &error.node));
-            format!("Nodes {nodes} logged errors and kept running. On {node}: {summary}")
+            format!("{noun}s {nodes} logged errors and kept running. On {node}: {summary}")
         }
     };
     for line in lines.iter().filter(|_| lines.len() > 1) {
@@ -134,8 +136,9 @@ pub(super) fn report_spinning(
 ) {
     let Some(((node, thread), others)) = nodes.split_first() else { return };
     let mut sentence = format!(
-        "Node {node} did not respond in time, and at the end of the run it had a busy loop in \
-         {thread}."
+        "{} {node} did not respond in time, and at the end of the run it had a busy loop in \
+         {thread}.",
+        node_or_host(node.as_str())
     );
     if !others.is_empty() {
         sentence += &format!(" So had {}.", listed(others.iter().map(|(node, _)| node)));

@@ -5,6 +5,7 @@ use std::fmt;
 
 use glomers_check::{Finding, FindingKind, RemarkKind, Text, Validity, Value, Verdict, text};
 use glomers_protocol::NodeId;
+use glomers_protocol::internal::node_or_host;
 use glomers_world::{
     ExitReport, Note, NoteKind, ProtocolViolation, ProtocolViolations, Traffic, ViolationKind,
 };
@@ -69,7 +70,8 @@ pub(super) fn of_notes<'a>(notes: impl Iterator<Item = &'a Note>) -> Vec<Warning
 /// One warning for each kind of exit that a disk error, SIGTERM or a disturbed start has excused.
 pub(super) fn of_excused_exits(exits: &[String]) -> impl Iterator<Item = Warning> {
     grouped_messages(exits.iter().map(String::as_str)).into_iter().map(|(exit, times)| {
-        let sentence = format!("Node {exit}\nThat is allowed, and the node was restarted.");
+        let noun = node_or_host(exit);
+        let sentence = format!("{noun} {exit}\nThat is allowed, and it was restarted.");
         Warning::new(WarningKind::NodeNote, times, sentence)
     })
 }

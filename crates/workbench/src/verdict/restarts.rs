@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use glomers_check::{Finding, FindingKind, Validity};
 use glomers_protocol::NodeId;
+use glomers_protocol::internal::node_or_host;
 
 use super::facts::{Check, End, Facts, Part};
 use super::findings::with_hint;
@@ -84,7 +85,8 @@ fn crash_loop(exits: &[&Restart], facts: &Facts) -> Option<Check> {
         false => (Validity::Unknown, "may not have recovered"),
     };
     let sentence = format!(
-        "Node {} {claim}: it failed {} {period}. At {}, it {}",
+        "{} {} {claim}: it failed {} {period}. At {}, it {}",
+        node_or_host(last.host.as_str()),
         last.host,
         count(failures.len() as u64, "start"),
         seconds(last.exited, account),

@@ -4,6 +4,7 @@ use std::fmt;
 
 use glomers_node::{NodeId, Time};
 use glomers_protocol::Envelope;
+use glomers_protocol::internal::node_or_host;
 use glomers_protocol::text::excerpt;
 
 use super::logged_error::{ELLIPSIS, LoggedError};
@@ -127,7 +128,8 @@ impl ExitReport {
         node: &dyn fmt::Display,
     ) -> fmt::Result {
         let at_s = self.time.as_ns() as f64 / 1e9;
-        write!(formatter, "Node {node} {} at {at_s:.3} s", self.status)?;
+        let noun = node_or_host(self.node.as_str());
+        write!(formatter, "{noun} {node} {} at {at_s:.3} s", self.status)?;
         match self.fatal_error() {
             Some(LoggedError { summary, lines }) => {
                 write!(formatter, ", after logging: {summary}")?;

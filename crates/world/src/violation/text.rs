@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use glomers_protocol::internal::node_or_host;
 use glomers_protocol::text::{escape, grouped};
 
 use super::{ProtocolViolation, ViolationKind};
@@ -42,7 +43,7 @@ impl ProtocolViolation {
         formatter: &mut fmt::Formatter<'_>,
         node: &dyn fmt::Display,
     ) -> fmt::Result {
-        write!(formatter, "Node {node} {}", self.predicate())?;
+        write!(formatter, "{} {node} {}", node_or_host(self.node.as_str()), self.predicate())?;
         match (self.line_number, self.line.as_deref()) {
             (Some(number), Some("")) => write!(formatter, " (line {number}).")?,
             (Some(number), Some(line)) => {

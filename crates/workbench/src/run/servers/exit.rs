@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use glomers_protocol::NodeId;
 use glomers_world::{ExitReport, MachineModel};
 
 use super::logs::{Announcement, Logs};
@@ -117,11 +118,17 @@ impl fmt::Display for Exit {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let node = &self.report.node;
         match &self.server {
-            // A role's own server has the name of the role.
-            Some(server) if !node.as_str().starts_with(server) => {
-                self.report.write(formatter, &format!("{node}'s server `{server}`"))
-            }
-            _ => self.report.write(formatter, node),
+            Some(server) => self.report.write(formatter, &server_name(node, server)),
+            None => self.report.write(formatter, node),
         }
+    }
+}
+
+/// What a report calls a server. A role's own server has the name of the role.
+pub(super) fn server_name(node: &NodeId, server: &str) -> String {
+    if node.as_str().starts_with(server) {
+        node.to_string()
+    } else {
+        format!("{node}'s server `{server}`")
     }
 }

@@ -7,10 +7,12 @@ use std::time::Duration;
 
 use glomers_node::Time;
 use glomers_protocol::NodeId;
+use glomers_protocol::internal::node_or_host;
 use glomers_protocol::text::list;
 use glomers_world::{HostIndex, World};
 
 use super::Servers;
+use super::exit::server_name;
 use super::logs::{Logs, quote_end};
 use crate::plan::cluster_file::definition::{Ready, SETUP};
 use crate::plan::span::Span;
@@ -207,7 +209,9 @@ impl Starting {
         let listeners = world.find(&node).map(|host| world.listeners(host)).unwrap_or_default();
         let (problem, hint) = unmet.explain(&listeners);
         let reason = format!(
-            "Node {node}'s server `{server}` was not ready within {}: {problem}.{}",
+            "{} {} was not ready within {}: {problem}.{}",
+            node_or_host(node.as_str()),
+            server_name(&node, &server),
             Span(ready.timeout),
             quote_end(&self.logs.lines(&node, &server)),
         );
@@ -227,7 +231,7 @@ impl Condition {
             time, raise `ready.timeout`.";
         const FLUSH: &str = "a server's output goes to a pipe, so it must flush that line, as with \
             `python3 -u`. Otherwise check `ready.log`, or raise `ready.timeout`.";
-        const USE_IP: &str = "make the server listen on `{ip}`, the address of its node.";
+        const USE_IP: &str = "make the server listen on `{ip}`, the address of its host.";
         let port = match self {
             Self::Log(text) => {
                 return (format!("it has not logged \"{}\"", excerpt(text, 200)), FLUSH);

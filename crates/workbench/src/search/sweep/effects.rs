@@ -168,7 +168,11 @@ impl fmt::Display for Effects {
             writeln!(formatter, "Not tried, or without any effect: {}.\n", escape(&faults))?;
         }
         if let Some(file) = &self.state_file {
-            writeln!(formatter, "The nodes keep files, such as `{}`.\n", escape(file))?;
+            writeln!(
+                formatter,
+                "Crash tests apply, since the programs store data, such as `{}`.\n",
+                escape(file)
+            )?;
         }
         Ok(())
     }
