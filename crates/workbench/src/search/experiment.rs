@@ -94,6 +94,8 @@ fn test_values(conclusion: &mut Conclusion, plan: &CheckedPlan, executor: &Execu
     for value in &values {
         let mut control = Plan::clone(plan);
         control.varied.remove(&value.name);
+        // A rollback would bring the value back.
+        control.episodes.list.retain(|it| it.change.iter().all(|(_, new)| new.name != value.name));
         // A script may need the value for its deploys.
         let Ok(control) = CheckedPlan::new(control) else { continue };
         let Ok(Finished { conclusion: replay, .. }) = executor.run(Job::new(&control)) else {
