@@ -16,10 +16,14 @@ fn project() -> Option<Sandbox> {
 
 /// `habit` is what db-3 does after a restart.
 fn describe(sandbox: &Sandbox, habit: &str, client_timeout_s: f64) {
+    describe_with(sandbox, habit, client_timeout_s, "");
+}
+
+fn describe_with(sandbox: &Sandbox, habit: &str, client_timeout_s: f64, keys: &str) {
     let program = "python3 -S {here}/quorum_set.py";
     let file = format!(
         "version = 4\n[host.db]\ncount = 3\nrun = '{program} {habit} serve {{node}}'\n\
-         ready.port = 7000\n[client]\nrun = '{program} {client_timeout_s} client {{node}}'"
+         ready.port = 7000\n{keys}\n[client]\nrun = '{program} {client_timeout_s} client {{node}}'"
     );
     sandbox.write("set.toml", file);
 }
@@ -99,4 +103,39 @@ fn a_recovery_of_many_failovers_needs_review_unless_the_options_allow_it() {
     let Some(sandbox) = project() else { return };
     sweep(&sandbox, "stalls-all", "--seeds 0..2").expect_code(2).expect_said(&["needs review"]);
     sweep(&sandbox, "stalls-all", "--seeds 0..2 --recovery-time 40").expect_code(0);
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn final_reads_do_not_excuse_a_cluster_that_refuses_all_writes() {
+    let Some(sandbox) = project() else { return };
+    describe_with(&sandbox, "none", 1.0, "env.AFTER_RESTART = 'read-only'");
+    for faults in ["--strategy crashes", "--nemesis kill --nemesis-interval 1 --time-limit 10"] {
+        let ended = sandbox.glomers(format!("sweep {LOAD} --rate 6 -x -j 1 --seeds 0..6 {faults}"));
+        ended.expect_code(1).expect_said(&["last served `add`"]);
+    }
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_host_may_fail_to_start_until_its_lease_has_expired() {
+    let Some(sandbox) = project() else { return };
+    describe_with(&sandbox, "awaits-lease", 1.0, "restart = true");
+    let sweep = format!("sweep {LOAD} --rate 6 --time-limit 5 -j 1 --seeds 0..1");
+    sandbox.glomers(&sweep).expect_code(0).expect_said(&["caught up only when given 90 s"]);
+    let ended = sandbox.glomers(format!("{sweep} --recovery-time 10"));
+    ended.expect_code(1).expect_said(&["db-3 never stayed up", "raise --recovery-time"]);
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn an_upgrade_must_keep_only_the_redundancy_that_a_fresh_cluster_has_with_its_values() {
+    let Some(sandbox) = project() else { return };
+    let sweep = format!("sweep {LOAD} --rate 6 --strategy recovery -x -j 1 --seeds 0..4");
+    let keys = "rolling.v = 'upgrade'\nvary.v = [2, 3]";
+    describe_with(&sandbox, "none", 1.0, &format!("{keys}\nenv.COPIES = '{{v}}'"));
+    sandbox.glomers(&sweep).expect_code(0);
+
+    describe_with(&sandbox, "drops-out", 1.0, &format!("{keys}\nenv.RELEASE = '{{v}}'"));
+    sandbox.glomers(&sweep).expect_code(1).expect_said(&["no longer serve writes without db-"]);
 }

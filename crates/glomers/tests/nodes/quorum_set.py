@@ -2,6 +2,8 @@
 
 quorum_set.py TRAIT serve HOST       a server. TRAIT is what db-3 does after a restart.
 quorum_set.py TIMEOUT client HOST    its client for g-set, which gives up after TIMEOUT seconds
+
+COPIES is the size of a quorum. With AFTER_RESTART=read-only, each restarted host refuses adds.
 """
 
 import json
@@ -27,7 +29,10 @@ def ask(host, request, timeout):
 
 class Server:
     def __init__(self):
-        self.trait = OPTION if HOST == "db-3" and os.path.exists("log") else None
+        self.has_restarted = os.path.exists("log")
+        self.trait = OPTION if HOST == "db-3" and self.has_restarted else None
+        if self.trait == "awaits-lease" and time.time() < os.path.getmtime("log") + 40:
+            sys.exit("the lease has not expired")
         self.started, self.stalled_until = time.monotonic(), 0
         self.log = os.open("log", os.O_RDWR | os.O_CREAT | os.O_APPEND)
         self.elements = set(map(int, os.read(self.log, 1 << 20).split()))
@@ -53,10 +58,16 @@ class Server:
         if self.trait == "refuses":
             return {"type": "error", "code": 13, "text": "ask the leader"}
 
+        if os.environ.get("AFTER_RESTART") == "read-only" and self.has_restarted and request["type"] == "add":
+            return {"type": "error", "code": 11, "text": "read-only"}
+
         own = self.merge([request["element"]] if request["type"] == "add" else [])
+        missing = int(os.environ.get("COPIES", "2")) - 1
         for peer in PEERS:
             if (reply := ask(peer, own, 0.2))["type"] == "merge":
                 self.merge(reply["value"])
+                missing -= 1
+            if missing == 0:
                 return {"type": "add_ok"} if request["type"] == "add" else reply | {"type": "read_ok"}
         return {"type": "error", "code": 13, "text": "no quorum"}
 

@@ -1,5 +1,6 @@
 //! Which nodes a cluster can do without, as a sweep has measured it before any other fault.
 
+use std::cmp::max_by_key;
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
@@ -39,6 +40,15 @@ impl Redundancy {
     /// Whether a run with these nodes takes some of them away.
     pub(crate) fn applies_to(&self, nodes: &[NodeId]) -> bool {
         self.nodes == nodes && !self.dispensable.is_empty()
+    }
+
+    /// What two clusters with the same nodes can both do.
+    pub(crate) fn and(mut self, other: Self) -> Self {
+        let needed = self.dispensable.extract_if(.., |node| !other.dispensable.contains(node));
+        self.indispensable.extend(needed);
+        let failovers = self.failover.zip(other.failover);
+        self.failover = failovers.map(|(own, other)| max_by_key(own, other, |it| it.max_recovery));
+        self
     }
 
     /// The time that this takes at most, if each step waits for `step`.

@@ -252,9 +252,10 @@ impl SeedResult {
             .and_then(|it| it.get(ALLOWED_FAILURES)?.as_sequence());
         let is_undecided_test =
             (conclusion.facts.policy, conclusion.validity) == (Policy::Test, Validity::Unknown);
+        let has_own_hint = is_undecided_test || conclusion.facts.has_failed_restarts();
         let hint = conclusion
             .all_findings()
-            .find(|it| is_undecided_test && it.remark == Some(RemarkKind::Hint));
+            .find(|it| has_own_hint && it.remark == Some(RemarkKind::Hint));
         let mut limits = conclusion.model_limits.iter();
         let unrepeatable = limits.find(|limit| limit.deviation.affects_repeatability());
         let cases = case_results(account);

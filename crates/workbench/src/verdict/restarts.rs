@@ -18,6 +18,13 @@ const MIN_FAILURES: usize = 3;
 /// Within this time after the faults, they are not even a reason for doubt.
 const GRACE_PERIOD: Duration = Duration::from_secs(5);
 
+impl Facts {
+    /// Whether a host with the key `restart` has exits that the key does not excuse.
+    pub(crate) fn has_failed_restarts(&self) -> bool {
+        !check(self).is_empty()
+    }
+}
+
 /// One check for each host whose exits are not excused, the invalid ones first.
 pub(super) fn check(facts: &Facts) -> Vec<Check> {
     let mut by_host: BTreeMap<&NodeId, Vec<&Restart>> = BTreeMap::new();

@@ -115,6 +115,15 @@ fn validity_without_cases(run: &Conclusion) -> Validity {
 
 impl Lack {
     fn of(plan: &Plan, run: &Conclusion, kinds: &[FindingKind]) -> Option<Self> {
+        // A host that keeps failing to start may only be waiting, as for a lease to expire.
+        let has_crash_loop = run.facts.has_failed_restarts();
+        let kinds = Vec::from_iter(kinds.iter().map(|kind| match kind {
+            FindingKind::NodeExited | FindingKind::NodeKilled if has_crash_loop => {
+                FindingKind::Recovery
+            }
+            _ => *kind,
+        }));
+
         let account = &run.facts.account;
         let is_unanswered = match run.validity {
             Validity::Invalid => kinds.iter().all(|it| *it == FindingKind::Recovery),

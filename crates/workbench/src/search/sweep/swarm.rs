@@ -206,13 +206,20 @@ fn long_tail_limit_ms(plan: &Plan) -> Option<f64> {
     (allows_stragglers && limit_ms > 0.0).then_some(limit_ms)
 }
 
-/// Whether the run needs a calm period at its end, because it has no final reads to show that the
-/// nodes recover. Nodes that have lost their disks need not recover.
+/// Whether the run needs a calm period at its end, to show that the nodes recover. Nodes that have
+/// lost their disks need not recover.
 pub(super) fn needs_calm_period(plan: &Plan) -> bool {
     plan.has_faults()
         && plan.liveness.is_zero()
         && plan.nemesis_kill_storage != KillStorage::Lost
-        && !has_final_operations(plan)
+        && (!has_final_operations(plan) || checks_writes_before_final_reads(plan))
+}
+
+/// Final reads don't show that servers accept writes again. But a later write may also repair a
+/// replica and hide a lost value, so half of the random seeds have none.
+fn checks_writes_before_final_reads(plan: &Plan) -> bool {
+    plan.host_kind() == HostKind::ServersWithClients
+        && (!plan.episodes.is_empty() || stream(plan.seed, "writes after faults").chance(0.5))
 }
 
 pub(super) fn has_final_operations(plan: &Plan) -> bool {

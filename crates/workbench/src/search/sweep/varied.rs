@@ -20,6 +20,18 @@ pub(super) fn for_probe(plan: &Plan, limits: &Limits) -> Plan {
     probed
 }
 
+/// The plan with the values that its upgrades lead to. `None` if it can have no upgrade.
+pub(super) fn upgraded(plan: &Plan) -> Option<Plan> {
+    let mut upgraded = plan.clone();
+    for setting in plan.varied_settings().unwrap_or_default() {
+        if let Some(index) = next_index(plan, &setting) {
+            upgraded.varied.remove(&setting.name);
+            start_with(&mut upgraded, &setting, index);
+        }
+    }
+    (upgraded.varied != plan.varied).then_some(upgraded)
+}
+
 /// Gives the plan of a seed its values and its upgrades, and describes them.
 pub(super) fn choose(plan: &mut Plan, limits: &Limits) -> Vec<String> {
     for setting in open_settings(plan, limits) {
@@ -59,12 +71,18 @@ fn start_with(plan: &mut Plan, setting: &VariedSetting, index: usize) {
     }
 }
 
+/// The index of the value to which the hosts of a plan may be upgraded.
+fn next_index(plan: &Plan, setting: &VariedSetting) -> Option<usize> {
+    let next = setting.index_in(plan) + 1;
+    (setting.rolling.is_some() && next < setting.values.len()).then_some(next)
+}
+
 /// Moves the hosts to the next value, and perhaps back. The stops alternate with the other
 /// episodes, which thus attack a cluster of mixed versions.
 fn add_upgrade(plan: &mut Plan, setting: &VariedSetting) -> Option<String> {
     let allowed = setting.rolling?;
     let old = setting.index_in(plan);
-    let new = Some(old + 1).filter(|new| *new < setting.values.len())?;
+    let new = next_index(plan, setting)?;
     let mut random = stream(plan.seed, &format!("rolling {}", setting.name));
     let mut hosts = plan.hosts_of(setting);
     random.shuffle(&mut hosts);

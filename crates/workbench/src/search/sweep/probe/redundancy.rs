@@ -13,12 +13,28 @@ use crate::run::CheckedPlan;
 use crate::search::judge::{LONG_RECOVERY, Run};
 use crate::search::sweep::limits::Limits;
 use crate::search::sweep::promise::replicas;
+use crate::search::sweep::varied;
 
 /// A recovery needs review if it takes this many times as long as a failover.
 const SLOW_RECOVERY: u32 = 10;
 
-/// `plan` has no faults. This takes a run of its own, since any other fault may lose a replica.
+/// What the cluster of a plan without faults can do, both before and after its upgrades.
 pub(super) fn measure(
+    plan: Plan,
+    limits: &Limits,
+    subject: &mut Subject,
+    executor: &Executor<'_>,
+) -> Result<Redundancy, ExecuteError> {
+    let upgraded = varied::upgraded(&plan);
+    let before = take_hosts_away(plan, limits, subject, executor)?;
+    match upgraded.filter(|_| !before.dispensable.is_empty()) {
+        Some(plan) => Ok(before.and(take_hosts_away(plan, limits, subject, executor)?)),
+        None => Ok(before),
+    }
+}
+
+/// This takes a run of its own, since any other fault may lose a replica.
+fn take_hosts_away(
     plan: Plan,
     limits: &Limits,
     subject: &mut Subject,
