@@ -148,7 +148,11 @@ impl Report {
         let coverage = self.plan_coverage().filter(|coverage| !coverage.is_empty());
         let counts = match &coverage {
             Some(coverage) if tally.validity() == Validity::Valid => {
-                format!("{} valid; {}", grouped(tally.valid), coverage.fraction())
+                let others = match tally.inconclusive {
+                    0 => String::new(),
+                    seeds => format!(", {} inconclusive", grouped(seeds)),
+                };
+                format!("{} valid{others}; {}", grouped(tally.valid), coverage.fraction())
             }
             _ => tally.to_string(),
         };
