@@ -139,3 +139,11 @@ fn an_upgrade_must_keep_only_the_redundancy_that_a_fresh_cluster_has_with_its_va
     describe_with(&sandbox, "drops-out", 1.0, &format!("{keys}\nenv.RELEASE = '{{v}}'"));
     sandbox.glomers(&sweep).expect_code(1).expect_said(&["no longer serve writes without db-"]);
 }
+
+#[test]
+#[ignore = "needs Python"]
+fn final_reads_after_episodes_get_the_longer_wait_too() {
+    let Some(sandbox) = project() else { return };
+    let ended = sweep(&sandbox, "reads-stale", "--seeds 0..2");
+    ended.expect_code(0).expect_said(&["caught up only when given 90 s"]);
+}

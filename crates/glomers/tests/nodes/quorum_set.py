@@ -55,6 +55,8 @@ class Server:
             return {"type": "error", "code": 11, "text": "catching up"}
         if request["type"] == "merge":
             return self.merge(request["value"])
+        if self.trait == "reads-stale" and request["type"] == "read" and now < self.started + 80:
+            return {"type": "read_ok", "value": []}
         if self.trait == "refuses":
             return {"type": "error", "code": 13, "text": "ask the leader"}
 

@@ -48,6 +48,9 @@ pub struct Account {
     /// The trace hash at the last moment that does not depend on the recovery time.
     #[serde(skip)]
     pub(crate) hash_before_recovery: u64,
+    /// Whether the run has reached its final operations, after the whole recovery time.
+    #[serde(skip)]
+    pub(crate) has_waited: bool,
     #[serde(skip)]
     pub(crate) logs: Logs,
     /// For each host, as of the end of the run.

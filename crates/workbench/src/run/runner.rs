@@ -82,6 +82,7 @@ pub struct Runner<'a> {
     record: Vec<u8>,
     /// See [`Account`](super::account::Account).
     hash_before_recovery: u64,
+    has_waited: bool,
     lateness: Lateness,
     exits: Vec<ExitReport>,
     failures: Vec<(NodeId, String)>,
@@ -175,6 +176,7 @@ impl<'a> Runner<'a> {
             next_index: 0,
             record: Vec::new(),
             hash_before_recovery: 0,
+            has_waited: false,
             lateness: Lateness::default(),
             exits: Vec::new(),
             failures: Vec::new(),
@@ -316,6 +318,7 @@ impl<'a> Runner<'a> {
         }
         self.observer.event(&Event::Recovering { pause: self.plan.recovery });
         self.idle_for(self.plan.recovery, &mut generator)?;
+        self.has_waited = true;
         // A replay has not used the stream of the other operations.
         if self.plan.has(Behavior::FINAL_RANDOM_STREAM) {
             self.clients.random = Random::derive(self.plan.seed, "final operations");

@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use glomers_check::{Finding, FindingKind, Operation, OperationKind, Validity, Value, Verdict};
 use glomers_node::Time;
+use glomers_protocol::internal::node_or_host;
 use glomers_protocol::{ErrorCode, NodeId};
 
 use self::functions::{Functions, Lapse};
@@ -328,12 +329,13 @@ impl Recovery {
                 "it last served a request at {served}, and never replied to its last {}",
                 count(unanswered, "request")
             );
+            let noun = node_or_host(&name);
             let sentence = match phase.fault_changed_at.map(Time::as_ns) {
                 Some(healed_ns) if served_ns < healed_ns => format!(
-                    "Node {name} did not recover: {facts}, although the last fault ended at {}.",
+                    "{noun} {name} did not recover: {facts}, although the last fault ended at {}.",
                     seconds(healed_ns)
                 ),
-                _ => format!("Node {name} stopped replying: {facts}."),
+                _ => format!("{noun} {name} stopped replying: {facts}."),
             };
             Some(Finding::of(FindingKind::Recovery, sentence, [index]).of_node(node.as_str()))
         };

@@ -37,6 +37,7 @@ impl Runner<'_> {
             thread_switches: self.cluster.thread_switches(&self.world),
             work: work(&self.world),
             hash_before_recovery: self.hash_before_recovery,
+            has_waited: self.has_waited,
             restarts: mem::take(&mut self.cluster.restarts),
             excused_exits: mem::take(&mut self.cluster.excused_exits),
             commands: self.cluster.command_tallies(&self.world),

@@ -146,7 +146,7 @@ impl Lack {
                 .then_some(Self::Results);
         }
         // Until the end of the wait, a longer run would be the same.
-        let has_waited = account.ended >= account.ready + plan.time_limit + plan.recovery;
+        let has_waited = account.has_waited;
         // After an outage, the final execution fails for as long as the service backs off.
         let is_backing_off = plan.test_rules.has_outage
             && (run.failure.is_none()

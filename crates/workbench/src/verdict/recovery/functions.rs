@@ -6,6 +6,7 @@ use std::ops::Range;
 
 use glomers_check::{Finding, FindingKind, Name, Operation};
 use glomers_protocol::NodeId;
+use glomers_protocol::internal::node_or_host;
 
 use super::{MIN_FAILED, seconds};
 use crate::text::{count, excerpt};
@@ -72,7 +73,7 @@ impl Functions {
                 lapses.extend(Lapse::new(function, None, nodes.values(), healed_ns));
             }
             for (node, outcomes) in nodes {
-                if outcomes.failures.iter().all(|failure| failure.is_unanswered) {
+                if outcomes.is_hang() {
                     lapses.extend(Lapse::new(
                         function,
                         Some(node),
@@ -87,6 +88,15 @@ impl Functions {
 
     fn outcomes(&mut self, operation: &Operation, node: &NodeId) -> &mut Outcomes {
         self.0.entry(operation.f.clone()).or_default().entry(node.clone()).or_default()
+    }
+}
+
+impl Outcomes {
+    /// Whether its requests get no reply. A rare error, such as a reset, does not excuse that.
+    fn is_hang(&self) -> bool {
+        let refused = self.failures.iter().filter(|failure| !failure.is_unanswered).count() as u64;
+        let unanswered = self.failures.len() as u64 - refused;
+        unanswered >= MIN_FAILED * (1 + refused)
     }
 }
 
@@ -137,9 +147,16 @@ impl<'a> Lapse<'a> {
             );
             return Finding::of(FindingKind::Recovery, sentence, witness);
         };
+        let unanswered = self.failures.iter().filter(|failure| failure.is_unanswered).count();
+        let share = if unanswered < self.failures.len() {
+            format!("{unanswered} of ")
+        } else {
+            String::new()
+        };
         let sentence = format!(
-            "Node {} did not recover: it last served `{function}` at {served}. The last fault \
-             ended at {healed}, but it never replied to its last {requests}.",
+            "{} {} did not recover: it last served `{function}` at {served}. The last fault \
+             ended at {healed}, but it never replied to {share}its last {requests}.",
+            node_or_host(node.as_str()),
             excerpt(node.as_str(), 80)
         );
         Finding::of(FindingKind::Recovery, sentence, witness).of_node(node.as_str())
@@ -179,6 +196,7 @@ mod tests {
         for (outcomes, expected) in [
             ("aS | aR bR aR", &["all"][..]),
             ("aS bS | aS bT bT bT", &["one"]),
+            ("aS bS | aS bT bT bT bR bT bT bT", &["one"]),
             // A follower refuses writes.
             ("aS bS | bR bR bR", &[]),
             ("aS bS | bT bR bT bT", &[]),
