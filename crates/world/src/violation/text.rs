@@ -2,7 +2,6 @@
 
 use std::fmt;
 
-use glomers_protocol::internal::node_or_host;
 use glomers_protocol::text::{escape, grouped};
 
 use super::{ProtocolViolation, ViolationKind};
@@ -43,7 +42,7 @@ impl ProtocolViolation {
         formatter: &mut fmt::Formatter<'_>,
         node: &dyn fmt::Display,
     ) -> fmt::Result {
-        write!(formatter, "{} {node} {}", node_or_host(self.node.as_str()), self.predicate())?;
+        write!(formatter, "Node {node} {}", self.predicate())?;
         match (self.line_number, self.line.as_deref()) {
             (Some(number), Some("")) => write!(formatter, " (line {number}).")?,
             (Some(number), Some(line)) => {
