@@ -144,13 +144,17 @@ impl Recovery {
         let Thread { is_counted, invoked_ns, .. } = self.threads[thread];
         if is_served(operation) {
             self.functions.observe_served(operation, phase.node(thread));
-        } else if is_counted && !phase.is_final {
+        } else if !phase.is_final {
             let waited = Duration::from_nanos(operation.time_ns.saturating_sub(invoked_ns));
             // A follower that serves other functions may refuse this one with any text.
             let code = error_code(operation);
             let is_unanswered = is_timeout(operation)
                 || !code.is_definite() && relay.has_given_up(code, error_text(operation), waited);
-            self.functions.observe_failure(operation, phase.node(thread), is_unanswered);
+            if is_counted {
+                self.functions.observe_failure(operation, phase.node(thread), is_unanswered);
+            } else if is_unanswered {
+                self.functions.observe_early_timeout(operation, phase.node(thread));
+            }
         }
     }
 
@@ -191,7 +195,9 @@ impl Recovery {
             None => is_required,
         };
         let lapses = self.lapses(phase, replies);
-        let is_overdue = |lapse: &&Lapse<'_>| self.is_past_recovery(phase, lapse.last_failure_ns());
+        let is_overdue = |lapse: &&Lapse<'_>| {
+            lapse.is_proven() && self.is_past_recovery(phase, lapse.last_failure_ns())
+        };
         let violation = (self.cluster_is_down(is_required, phase, replies).filter(|_| has_waited))
             .or_else(|| self.hang(phase, replies))
             .or_else(|| lapses.iter().find(is_overdue).map(Lapse::finding))
@@ -346,7 +352,7 @@ impl Recovery {
     fn lapses(&self, phase: &Phase, replies: &ReplyLog) -> Vec<Lapse<'_>> {
         let Some(healed_at) = phase.fault_changed_at else { return Vec::new() };
         let mut lapses = self.functions.lapses(healed_at.as_ns(), self.node_count);
-        lapses.retain(|lapse| !replies.has_served_late(lapse.entries()));
+        lapses.retain(|lapse| !self.functions.is_only_slow(lapse, replies));
         lapses
     }
 }

@@ -10,6 +10,7 @@ use glomers_protocol::internal::node_or_host;
 
 use super::{MIN_FAILED, seconds};
 use crate::text::{count, excerpt};
+use crate::workloads::clients::ReplyLog;
 
 /// The outcomes of each function at each node.
 #[derive(Debug, Default)]
@@ -20,6 +21,8 @@ struct Outcomes {
     last_served_ns: Option<u64>,
     /// The counted failures since a fault last began or ended.
     failures: Vec<Failure>,
+    /// The requests without a reply since then that began too early to be counted.
+    early_timeouts: u64,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -45,6 +48,7 @@ impl Functions {
     pub(super) fn observe_fault(&mut self) {
         for outcomes in self.0.values_mut().flat_map(BTreeMap::values_mut) {
             outcomes.failures.clear();
+            outcomes.early_timeouts = 0;
         }
     }
 
@@ -62,6 +66,10 @@ impl Functions {
         self.outcomes(failed, node).failures.push(failure);
     }
 
+    pub(super) fn observe_early_timeout(&mut self, failed: &Operation, node: &NodeId) {
+        self.outcomes(failed, node).early_timeouts += 1;
+    }
+
     /// Each function that was served before `healed_ns`, and has since only failed: at all nodes,
     /// or without a reply at one. A correct follower may refuse a function.
     pub(super) fn lapses(&self, healed_ns: u64, node_count: usize) -> Vec<Lapse<'_>> {
@@ -70,7 +78,8 @@ impl Functions {
             let has_failed_everywhere =
                 nodes.values().filter(|it| !it.failures.is_empty()).count() == node_count;
             if has_failed_everywhere {
-                lapses.extend(Lapse::new(function, None, nodes.values(), healed_ns));
+                let lapse = Lapse::new(function, None, nodes.values(), healed_ns);
+                lapses.extend(lapse.filter(Lapse::is_proven));
             }
             for (node, outcomes) in nodes {
                 if outcomes.is_hang() {
@@ -86,6 +95,17 @@ impl Functions {
         lapses
     }
 
+    /// Whether a late reply may belong to a request of the lapse.
+    pub(super) fn is_only_slow(&self, lapse: &Lapse<'_>, replies: &ReplyLog) -> bool {
+        let is_of_other_function = |kind: &str| {
+            let function = kind.strip_suffix("_ok").unwrap_or(kind);
+            self.0.keys().any(|other| other != lapse.function && *other == function)
+        };
+        replies.served_late(lapse.entries()).any(|reply| {
+            lapse.node.is_none_or(|node| *node == reply.node) && !is_of_other_function(&reply.kind)
+        })
+    }
+
     fn outcomes(&mut self, operation: &Operation, node: &NodeId) -> &mut Outcomes {
         self.0.entry(operation.f.clone()).or_default().entry(node.clone()).or_default()
     }
@@ -96,7 +116,10 @@ impl Outcomes {
     fn is_hang(&self) -> bool {
         let refused = self.failures.iter().filter(|failure| !failure.is_unanswered).count() as u64;
         let unanswered = self.failures.len() as u64 - refused;
-        unanswered >= MIN_FAILED * (1 + refused)
+        match refused {
+            0 => unanswered > 0 && unanswered + self.early_timeouts >= MIN_FAILED,
+            _ => unanswered >= MIN_FAILED * (1 + refused),
+        }
     }
 }
 
@@ -111,12 +134,17 @@ impl<'a> Lapse<'a> {
         let last_served_ns = outcomes.clone().filter_map(|it| it.last_served_ns).max()?;
         let mut failures = Vec::from_iter(outcomes.flat_map(|it| it.failures.iter().copied()));
         failures.sort_by_key(|failure| failure.index);
-        let is_lapse = last_served_ns < healed_ns && failures.len() as u64 >= MIN_FAILED;
+        let is_lapse = last_served_ns < healed_ns && !failures.is_empty();
         is_lapse.then_some(Self { function, node, last_served_ns, healed_ns, failures })
     }
 
+    /// Otherwise too few requests were counted, and it is only a reason to wait longer.
+    pub(super) fn is_proven(&self) -> bool {
+        self.failures.len() as u64 >= MIN_FAILED
+    }
+
     /// The part of the history from its first failure to its last.
-    pub(super) fn entries(&self) -> Range<u64> {
+    fn entries(&self) -> Range<u64> {
         self.failures[0].index..self.last_failure().index
     }
 
@@ -172,7 +200,7 @@ mod tests {
     use super::*;
 
     /// The lapses after these outcomes of writes, such as `aS`: at node `a`, one was served.
-    /// `R` is a refusal and `T` a timeout. The faults end at the `|`.
+    /// `R` is a refusal, `T` a timeout and `E` an early one. The faults end at the `|`.
     fn lapses(outcomes: &str) -> Vec<&'static str> {
         let (mut functions, mut healed_ns) = (Functions::default(), 0);
         for (time_ns, word) in (0..).zip(outcomes.split(' ')) {
@@ -184,10 +212,15 @@ mod tests {
                     healed_ns = time_ns;
                 }
                 "S" => functions.observe_served(&write, &node.into()),
+                "E" => functions.observe_early_timeout(&write, &node.into()),
                 _ => functions.observe_failure(&write, &node.into(), outcome == "T"),
             }
         }
-        let name = |lapse: &Lapse<'_>| if lapse.node.is_some() { "one" } else { "all" };
+        let name = |lapse: &Lapse<'_>| match lapse.node {
+            _ if !lapse.is_proven() => "doubt",
+            Some(_) => "one",
+            None => "all",
+        };
         functions.lapses(healed_ns, 2).iter().map(name).collect()
     }
 
@@ -197,6 +230,9 @@ mod tests {
             ("aS | aR bR aR", &["all"][..]),
             ("aS bS | aS bT bT bT", &["one"]),
             ("aS bS | aS bT bT bT bR bT bT bT", &["one"]),
+            ("aS bS | aS bE bE bT", &["doubt"]),
+            ("aS bS bE bE | aS bT", &[]),
+            ("aS bS | aS bE bE bE", &[]),
             // A follower refuses writes.
             ("aS bS | bR bR bR", &[]),
             ("aS bS | bT bR bT bT", &[]),

@@ -216,7 +216,7 @@ impl Outage {
     /// Whether the nodes served requests meanwhile, but after their timeouts.
     fn was_only_slow(&self, replies: &ReplyLog) -> bool {
         let period = self.first_failure.zip(self.failures.values().max());
-        period.is_some_and(|(first, last)| replies.has_served_late(first..*last))
+        period.is_some_and(|(first, last)| replies.served_late(first..*last).next().is_some())
     }
 }
 

@@ -10,6 +10,7 @@ use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
+use glomers_protocol::internal::message_type;
 use glomers_protocol::{Body, ErrorCode, NodeId, RawValue, RpcError};
 use serde::Deserialize;
 
@@ -39,7 +40,7 @@ pub struct ReplyLog {
     unserved: BTreeMap<NodeId, u64>,
     /// The number of entries in the history: now, and at each request that was served too late.
     history_length: u64,
-    served_late: BTreeSet<u64>,
+    served_late: BTreeMap<u64, Vec<LateReply>>,
 }
 
 /// The requests of one type.
@@ -105,6 +106,14 @@ pub enum ReplyFault {
     SecondReply,
     /// The request had already timed out.
     Late,
+}
+
+/// A reply that is no error, and that arrived after its request had timed out.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct LateReply {
+    pub(crate) node: NodeId,
+    /// Its type, such as `read_ok`.
+    pub(crate) kind: String,
 }
 
 impl ReplyFault {
@@ -216,9 +225,10 @@ impl ReplyLog {
         self.history_length += 1;
     }
 
-    /// Whether a node served a request after its timeout, between these entries of the history.
-    pub(crate) fn has_served_late(&self, entries: Range<u64>) -> bool {
-        self.served_late.range(entries.start + 1..).next().is_some_and(|at| *at <= entries.end)
+    /// The requests that were served after their timeouts, between these entries of the history.
+    pub(crate) fn served_late(&self, entries: Range<u64>) -> impl Iterator<Item = &LateReply> {
+        let later = self.served_late.range(entries.start + 1..);
+        later.take_while(move |(at, _)| **at <= entries.end).flat_map(|(_, replies)| replies)
     }
 
     /// Records a reply that arrived this long after its request, and returns what it means.
@@ -361,7 +371,9 @@ impl ClientLog {
         shared.observe_reply(src, body.get(), Duration::MAX);
         if fault == ReplyFault::Late && !has_type(body, RpcError::TYPE) {
             let history_length = shared.history_length;
-            shared.served_late.insert(history_length);
+            let kind = message_type(body.get()).unwrap_or_default().into_owned();
+            let reply = LateReply { node: src.into(), kind };
+            shared.served_late.entry(history_length).or_default().push(reply);
         }
 
         if fault == ReplyFault::SecondReply
