@@ -43,7 +43,7 @@ impl Redundancy {
     }
 
     /// What two clusters with the same nodes can both do.
-    pub(crate) fn and(mut self, other: Self) -> Self {
+    pub(crate) fn and(mut self, other: &Self) -> Self {
         let needed = self.dispensable.extract_if(.., |node| !other.dispensable.contains(node));
         self.indispensable.extend(needed);
         let failovers = self.failover.zip(other.failover);

@@ -28,7 +28,7 @@ pub(super) fn measure(
     let upgraded = varied::upgraded(&plan);
     let before = take_hosts_away(plan, limits, subject, executor)?;
     match upgraded.filter(|_| !before.dispensable.is_empty()) {
-        Some(plan) => Ok(before.and(take_hosts_away(plan, limits, subject, executor)?)),
+        Some(plan) => Ok(before.and(&take_hosts_away(plan, limits, subject, executor)?)),
         None => Ok(before),
     }
 }
