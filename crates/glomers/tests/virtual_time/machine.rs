@@ -174,7 +174,7 @@ fn a_prepare_command_that_reaches_a_socket_outside_the_run_gets_a_warning() {
         format!("version = 1\n[server.s]\n{server}\n[client]\nrun = './node'"),
     );
     let ended = sandbox.glomers("test --cluster cluster.toml -w echo -n 1 --time-limit 1 --seed 1");
-    ended.expect_code(0).expect_noted(&["warning: Node prepare under virtual time: it opened"]);
+    ended.expect_code(0).expect_noted(&["warning: Host prepare under virtual time: it opened"]);
 }
 
 #[test]
