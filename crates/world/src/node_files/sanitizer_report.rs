@@ -1,7 +1,7 @@
 //! Finds the report of a sanitizer, or of Go's race detector, in a node's log. Most of them let the
 //! program continue, so nothing else would reveal the error.
 
-use std::io::{self, BufRead, BufReader, Seek, SeekFrom};
+use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::Path;
 
 use glomers_protocol::text::excerpt;
@@ -12,6 +12,8 @@ use super::open_node_log;
 /// Enough for both stacks of a race.
 const MAX_LINES: usize = 80;
 const LINE_CHARS: usize = 200;
+/// A whole log may be one line, so only this much of a line is read.
+const MAX_LINE_BYTES: u64 = 1 << 16;
 
 /// One report. Its text is escaped and shortened.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,7 +40,7 @@ impl SanitizerReport {
     fn first_in(mut log: impl BufRead) -> io::Result<Option<Self>> {
         let signs = ["Sanitizer: ", "DATA RACE", "runtime error: "].map(Finder::new);
         let mut bytes = Vec::new();
-        while log.read_until(b'\n', &mut bytes)? > 0 {
+        while read_line(&mut log, &mut bytes)? {
             if signs.iter().any(|sign| sign.find(&bytes).is_some())
                 && let first = unprefixed(&bytes)
                 && let Some((tool, error)) = parse_header(&first)
@@ -46,8 +48,8 @@ impl SanitizerReport {
                 let mut report =
                     Self { tool, error: shortened(error), lines: vec![shortened(&first)] };
                 let mut stacks = 0;
-                for line in log.split(b'\n').take(MAX_LINES) {
-                    let line = unprefixed(&line?);
+                while report.lines.len() <= MAX_LINES && read_line(&mut log, &mut bytes)? {
+                    let line = unprefixed(&bytes);
                     let is_unrelated = tool == UNDEFINED && !line.trim_start().starts_with('#');
                     // Further stacks only show where threads and memory were created.
                     stacks += u8::from(line.is_empty());
@@ -62,10 +64,19 @@ impl SanitizerReport {
                 }
                 return Ok(Some(report));
             }
-            bytes.clear();
         }
         Ok(None)
     }
+}
+
+/// Replaces `line` with the start of the next one. Returns false at the end of the log.
+fn read_line(log: &mut impl BufRead, line: &mut Vec<u8>) -> io::Result<bool> {
+    line.clear();
+    log.take(MAX_LINE_BYTES).read_until(b'\n', line)?;
+    if !line.ends_with(b"\n") {
+        log.skip_until(b'\n')?;
+    }
+    Ok(!line.is_empty())
 }
 
 const UNDEFINED: &str = "UndefinedBehaviorSanitizer";
@@ -116,6 +127,16 @@ fn shortened(line: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_rest_of_a_long_line_is_skipped() {
+        let long = "x".repeat(MAX_LINE_BYTES as usize);
+        let first_in = |log: String| SanitizerReport::first_in(log.as_bytes()).unwrap();
+        assert_eq!(first_in(format!("{long}WARNING: DATA RACE\n")), None);
+
+        let report = first_in(format!("{long}\nWARNING: DATA RACE\n{long}{long}\nWrite at"));
+        assert_eq!(report.unwrap().lines[2..], ["Write at"]);
+    }
 
     #[test]
     fn only_reports_about_the_program_count() {
