@@ -97,12 +97,11 @@ impl Functions {
 
     /// Whether a late reply may belong to a request of the lapse.
     pub(super) fn is_only_slow(&self, lapse: &Lapse<'_>, replies: &ReplyLog) -> bool {
-        let is_of_other_function = |kind: &str| {
-            let function = kind.strip_suffix("_ok").unwrap_or(kind);
-            self.0.keys().any(|other| other != lapse.function && *other == function)
-        };
         replies.served_late(lapse.entries()).any(|reply| {
-            lapse.node.is_none_or(|node| *node == reply.node) && !is_of_other_function(&reply.kind)
+            let is_of_other_node = lapse.node.is_some_and(|node| *node != reply.node);
+            let is_of_other_function =
+                self.0.keys().any(|other| other != lapse.function && *other == reply.function());
+            !is_of_other_node && !is_of_other_function
         })
     }
 
@@ -222,6 +221,25 @@ mod tests {
             None => "all",
         };
         functions.lapses(healed_ns, 2).iter().map(name).collect()
+    }
+
+    #[test]
+    fn only_a_late_reply_of_the_same_node_and_function_excuses_a_hang() {
+        let mut functions = Functions::default();
+        let at = |index, f| Operation { time_ns: index, index, ..Operation::invoke(0, f, 1) };
+        functions.observe_served(&at(0, "read"), &"a".into());
+        functions.observe_served(&at(1, "write"), &"a".into());
+        for index in 10..13 {
+            functions.observe_failure(&at(index, "write"), &"a".into(), true);
+        }
+
+        let [lapse] = &functions.lapses(5, 2)[..] else { panic!("one node hangs") };
+        for (node, kind, expected) in
+            [("a", "write_ok", true), ("a", "read_ok", false), ("b", "write_ok", false)]
+        {
+            let replies = ReplyLog::with_late_reply(11, node, kind);
+            assert_eq!(functions.is_only_slow(lapse, &replies), expected, "{kind} from {node}");
+        }
     }
 
     #[test]

@@ -213,10 +213,12 @@ impl Outage {
         self.failures.values().copied().collect()
     }
 
-    /// Whether the nodes served requests meanwhile, but after their timeouts.
+    /// Whether the nodes served writes meanwhile, but after their timeouts.
     fn was_only_slow(&self, replies: &ReplyLog) -> bool {
-        let period = self.first_failure.zip(self.failures.values().max());
-        period.is_some_and(|(first, last)| replies.served_late(first..*last).next().is_some())
+        let Some((first, last)) = self.first_failure.zip(self.failures.values().max()) else {
+            return false;
+        };
+        replies.served_late(first..*last).any(|reply| reply.function() != "read")
     }
 }
 
@@ -248,4 +250,24 @@ fn members(set: &Value) -> impl Iterator<Item = &Value> {
 
 fn seconds(time: Time) -> f64 {
     time.since(Time::ZERO).as_secs_f64()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_late_write_excuses_an_outage() {
+        let outage = Outage {
+            first_failure: Some(10),
+            failures: BTreeMap::from([("a".into(), 20)]),
+            ..Outage::new(Time::ZERO, SETTLING)
+        };
+        for (entry, kind, expected) in
+            [(15, "write_ok", true), (15, "read_ok", false), (5, "write_ok", false)]
+        {
+            let replies = ReplyLog::with_late_reply(entry, "a", kind);
+            assert_eq!(outage.was_only_slow(&replies), expected, "{kind} at entry {entry}");
+        }
+    }
 }

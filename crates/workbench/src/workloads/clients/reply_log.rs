@@ -113,7 +113,14 @@ pub enum ReplyFault {
 pub(crate) struct LateReply {
     pub(crate) node: NodeId,
     /// Its type, such as `read_ok`.
-    pub(crate) kind: String,
+    kind: String,
+}
+
+impl LateReply {
+    /// The type of its request, if its own is named as usual.
+    pub(crate) fn function(&self) -> &str {
+        self.kind.strip_suffix("_ok").unwrap_or(&self.kind)
+    }
 }
 
 impl ReplyFault {
@@ -229,6 +236,13 @@ impl ReplyLog {
     pub(crate) fn served_late(&self, entries: Range<u64>) -> impl Iterator<Item = &LateReply> {
         let later = self.served_late.range(entries.start + 1..);
         later.take_while(move |(at, _)| **at <= entries.end).flat_map(|(_, replies)| replies)
+    }
+
+    /// A log with one late reply, which arrived when the history had this many entries.
+    #[cfg(test)]
+    pub(crate) fn with_late_reply(entries: u64, node: &str, kind: &str) -> Self {
+        let reply = LateReply { node: node.into(), kind: kind.to_owned() };
+        Self { served_late: BTreeMap::from([(entries, vec![reply])]), ..Self::default() }
     }
 
     /// Records a reply that arrived this long after its request, and returns what it means.
