@@ -226,6 +226,13 @@ fn tap_that_stops_early_is_truncated() {
 }
 
 #[test]
+fn a_stack_of_testify_without_folders_is_no_part_of_the_message() {
+    let output = "=== RUN   A\n    a_test.go:7: \n        \tError Trace:\tutil.go:71\n        \
+        \t    \ta_test.go:7\n        \tError:      \tNever satisfied\n--- FAIL: A (1s)";
+    assert_eq!(summaries(&printed(output)), ["Failed A | a_test.go:7: Never satisfied"]);
+}
+
+#[test]
 fn go_has_subtests_parallel_tests_and_testify() {
     let output = "=== RUN   A\n=== RUN   A/x\n=== RUN   A/y\n    a_test.go:3: start\n...    \
         a_test.go:4: got 2\n--- FAIL: A (4.00s)\n    --- PASS: A/x (1.00s)\n    \

@@ -109,7 +109,9 @@ fn parse(lines: &[&str]) -> Message {
     let (mut text, mut summarized) = (vec![lines[0]], vec![lines[0]]);
     let (mut is_stack, mut is_after_name) = (false, false);
     for line in lines[1..].iter().map(|line| line.trim()) {
-        is_stack = line.starts_with("Error Trace:") || is_stack && line.starts_with('/');
+        // Older releases print the files without their folders.
+        let is_frame = line.starts_with('/') || frame_at(line).is_some();
+        is_stack = line.starts_with("Error Trace:") || is_stack && is_frame;
         is_after_name |= line.starts_with("Test:");
         if !is_stack {
             let content = line.trim_start_matches("Error:");
