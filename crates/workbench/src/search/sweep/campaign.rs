@@ -20,7 +20,7 @@ use super::effects::Roster;
 use super::grid::{self, Grid};
 use super::limits::Limits;
 use super::probe::Subject;
-use super::promise::possible_faults;
+use super::promise::{ABSENCES, possible_faults, replicas};
 use super::seed::{PROBE, Seed};
 use super::setup::{Reason, Setup, relevant_if};
 use super::strategies::{STRATEGIES, Strategy};
@@ -223,6 +223,9 @@ impl Campaign {
         if limits.adds_faults() && !limits.is_official {
             let possible = possible_faults(base, !subject.durable_roles.is_empty());
             faults.extend(possible.into_iter().map(str::to_owned));
+            if !replicas(base).is_empty() && subject.redundancy.dispensable.is_empty() {
+                faults.push(ABSENCES.to_owned());
+            }
         }
         Roster { strategies, irrelevant, faults, state_file, cases, reads_state }
     }

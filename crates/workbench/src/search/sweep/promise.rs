@@ -12,6 +12,8 @@ use crate::workloads;
 pub(super) const POWER_FAILURE: &str = "power failure";
 /// One that keeps a random part of that data.
 pub(super) const TORN_POWER_FAILURE: &str = "torn power failure";
+/// What reports call the check for lost replicas.
+pub(super) const ABSENCES: &str = "the absence of each replica";
 
 /// Maelstrom never duplicates messages, so that fault must be named.
 const OF_MESSAGES: [&str; 5] = ["partition", "one-way", "loss", "reordering", "pause"];

@@ -1,5 +1,7 @@
 //! Takes each replica away from a fresh cluster, to find those that it can do without.
 
+use std::time::Duration;
+
 use glomers_protocol::NodeId;
 
 use super::failed::FailedProbe;
@@ -12,7 +14,7 @@ use crate::plan::redundancy::{Failover, Redundancy};
 use crate::run::CheckedPlan;
 use crate::search::judge::{LONG_RECOVERY, Run};
 use crate::search::sweep::limits::Limits;
-use crate::search::sweep::promise::replicas;
+use crate::search::sweep::promise::{ABSENCES, replicas};
 use crate::search::sweep::varied;
 
 /// A recovery needs review if it takes this many times as long as a failover.
@@ -33,7 +35,8 @@ pub(super) fn measure(
     }
 }
 
-/// This takes a run of its own, since any other fault may lose a replica.
+/// This takes runs of its own, since any other fault may lose a replica. So may an absence, and a
+/// host therefore counts as needed only if it was the first to be away.
 fn take_hosts_away(
     plan: Plan,
     limits: &Limits,
@@ -49,27 +52,45 @@ fn take_hosts_away(
     let episodes = Episodes::new(vec![Episode::observing(&first.role, Phase::Routine)], recovery);
     let step = episodes.timeout;
 
-    let mut plan = plan_of(episodes, plan, limits);
+    let plan = plan_of(episodes, plan, limits);
     let hosts = plan.hosts().into_iter().filter(|host| !host.kind.is_driver());
     let hosts = hosts.filter(|host| replicas.iter().any(|replica| replica.role == host.role));
-    let tried = Vec::from_iter(hosts.map(|host| host.name));
-    let nodes = plan.nodes.clone();
-    plan.redundancy =
-        Redundancy { nodes: nodes.clone(), dispensable: tried.clone(), ..Redundancy::default() };
-    plan.time_limit = plan.time_limit.saturating_add(plan.redundancy.time_limit(step));
-    let run = Run::execute(CheckedPlan::new(plan)?, executor)?;
-    subject.failed_runs.extend(FailedProbe::of_violation(&run, "the absence of each replica"));
+    let hosts = Vec::from_iter(hosts.map(|host| host.name));
 
-    let account = &run.conclusion.facts.account;
-    let absences = Vec::from_iter(account.episodes.iter().flat_map(|it| &it.absences));
-    let is_dispensable = |host: &NodeId| absences.iter().any(|(absent, _)| absent == host);
-    let (dispensable, indispensable): (_, Vec<_>) = tried.into_iter().partition(is_dispensable);
-    let longest = absences.iter().map(|(_, pause)| *pause).max();
-    let failover = longest.filter(|_| indispensable.is_empty()).map(|length| {
+    let (mut undecided, mut indispensable) = (hosts.clone(), Vec::new());
+    let (mut longest_pause, mut start_length) = (None, Duration::ZERO);
+    while let Some(first) = undecided.first().cloned() {
+        let run =
+            Run::execute(CheckedPlan::new(with_absences(&plan, &undecided, step))?, executor)?;
+        if undecided == hosts {
+            subject.failed_runs.extend(FailedProbe::of_violation(&run, ABSENCES));
+        }
+
+        let account = &run.conclusion.facts.account;
+        start_length = start_length.max(account.ready);
+        for (absent, pause) in account.episodes.iter().flat_map(|it| &it.absences) {
+            undecided.retain(|host| host != absent);
+            longest_pause = longest_pause.max(Some(*pause));
+        }
+        if undecided.first() == Some(&first) {
+            indispensable.push(undecided.remove(0));
+        }
+    }
+
+    let failover = longest_pause.filter(|_| indispensable.is_empty()).map(|length| {
         // A restart may take as long as the first start.
-        let allowed = recovery.saturating_add(account.ready);
+        let allowed = recovery.saturating_add(start_length);
         Failover { length, max_recovery: allowed.max(SLOW_RECOVERY * length) }
     });
-    let timeout = if limits.fixes_recovery { step } else { step.max(LONG_RECOVERY) };
-    Ok(Redundancy { nodes, dispensable, indispensable, timeout: Some(timeout), failover })
+    let dispensable = hosts.into_iter().filter(|host| !indispensable.contains(host)).collect();
+    let timeout = Some(if limits.fixes_recovery { step } else { step.max(LONG_RECOVERY) });
+    Ok(Redundancy { nodes: plan.nodes, dispensable, indispensable, timeout, failover })
+}
+
+/// The plan that takes these hosts away in turn, and requires nothing.
+fn with_absences(plan: &Plan, hosts: &[NodeId], step: Duration) -> Plan {
+    let (nodes, dispensable) = (plan.nodes.clone(), hosts.to_vec());
+    let redundancy = Redundancy { nodes, dispensable, ..Redundancy::default() };
+    let time_limit = plan.time_limit.saturating_add(redundancy.time_limit(step));
+    Plan { redundancy, time_limit, ..plan.clone() }
 }
