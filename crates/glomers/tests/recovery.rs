@@ -1,5 +1,7 @@
 //! A cluster passes only if every server has recovered.
 
+use std::fs;
+
 use crate::operator_commands::assert_replays_exactly;
 use crate::support::requirements::is_installed;
 use crate::support::{Ended, Sandbox, has_virtual_time};
@@ -63,6 +65,52 @@ fn a_member_that_serves_reads_but_hangs_on_writes_is_invalid() {
 fn a_member_may_refuse_requests() {
     let Some(sandbox) = project() else { return };
     restart(&sandbox, "refuses", 0.5).expect_code(2).expect_said(&["final read"]);
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_refusal_after_the_timeout_of_the_workload_is_still_a_reply() {
+    let Some(sandbox) = project() else { return };
+    describe(&sandbox, "refuses-late", 8.0);
+    sandbox.write("faults.txt", "at 3s for 100ms kill db-3");
+    let test = format!("test {LOAD} --time-limit 60 --seed 1 --nemesis-script faults.txt");
+    sandbox.glomers(test).expect_code(0).expect_said(&["after the request had timed out"]);
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_restarted_server_must_become_ready_but_may_take_its_time() {
+    let Some(sandbox) = project() else { return };
+    let faults = "--nemesis kill --nemesis-interval 1 --time-limit 5";
+    let sweep = format!("sweep {LOAD} --rate 6 {faults} -j 1 --seeds 0..1");
+    describe(&sandbox, "listens-late", 1.0);
+    sandbox.glomers(&sweep).expect_code(0).expect_said(&["caught up only when given 90 s"]);
+
+    describe(&sandbox, "never-listens", 1.0);
+    let said = ["db-3 did not recover", "nothing listens on port 7000", "waiting for the lock"];
+    sandbox.glomers(&sweep).expect_code(1).expect_said(&said);
+    assert_replays_exactly(&sandbox, 1);
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_cluster_that_hangs_at_every_restart_still_gets_crash_tests() {
+    let Some(sandbox) = project() else { return };
+    describe_with(&sandbox, "none", 1.0, "env.AFTER_RESTART = 'never-listens'");
+    let ended = sandbox.glomers(format!("sweep {LOAD} --rate 6 -x -j 1 --seeds 0..4"));
+    ended.expect_code(1).expect_said(&["did not recover"]);
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_replica_that_the_probe_loses_does_not_make_the_others_indispensable() {
+    let Some(sandbox) = project() else { return };
+    describe_with(&sandbox, "none", 1.0, "env.WITHOUT_QUORUM = 'never-catches-up'");
+    let sweep = format!("sweep {LOAD} --rate 6 --strategy recovery --seeds 0..1 --out seeds.jsonl");
+    sandbox.glomers(sweep).expect_code(1);
+
+    let probe = fs::read_to_string(sandbox.path().join("seeds.jsonl")).expect("it was written");
+    assert!(probe.contains(r#""dispensable":["db-1","db-2","db-3"]"#), "{probe}");
 }
 
 #[test]
@@ -134,7 +182,7 @@ fn an_upgrade_must_keep_only_the_redundancy_that_a_fresh_cluster_has_with_its_va
     let sweep = format!("sweep {LOAD} --rate 6 --strategy recovery -x -j 1 --seeds 0..4");
     let keys = "rolling.v = 'upgrade'\nvary.v = [2, 3]";
     describe_with(&sandbox, "none", 1.0, &format!("{keys}\nenv.COPIES = '{{v}}'"));
-    sandbox.glomers(&sweep).expect_code(0);
+    sandbox.glomers(&sweep).expect_code(0).expect_said(&["the absence of each replica"]);
 
     describe_with(&sandbox, "drops-out", 1.0, &format!("{keys}\nenv.RELEASE = '{{v}}'"));
     sandbox.glomers(&sweep).expect_code(1).expect_said(&["no longer serve writes without db-"]);

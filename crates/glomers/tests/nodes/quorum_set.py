@@ -3,7 +3,8 @@
 quorum_set.py TRAIT serve HOST       a server. TRAIT is what db-3 does after a restart.
 quorum_set.py TIMEOUT client HOST    its client for g-set, which gives up after TIMEOUT seconds
 
-COPIES is the size of a quorum. With AFTER_RESTART=read-only, each restarted host refuses adds.
+COPIES is the size of a quorum. AFTER_RESTART is a trait of each restarted host, and WITHOUT_QUORUM one of each host
+that has once missed a quorum.
 """
 
 import json
@@ -30,7 +31,10 @@ def ask(host, request, timeout):
 class Server:
     def __init__(self):
         self.has_restarted = os.path.exists("log")
-        self.trait = OPTION if HOST == "db-3" and self.has_restarted else None
+        self.trait = os.environ.get("AFTER_RESTART", OPTION if HOST == "db-3" else None) if self.has_restarted else None
+        if self.trait in ("never-listens", "listens-late"):
+            print("waiting for the lock", flush=True)
+            time.sleep(40 if self.trait == "listens-late" else 1e6)
         if self.trait == "awaits-lease" and time.time() < os.path.getmtime("log") + 40:
             sys.exit("the lease has not expired")
         self.started, self.stalled_until = time.monotonic(), 0
@@ -59,8 +63,8 @@ class Server:
             return {"type": "read_ok", "value": []}
         if self.trait == "refuses":
             return {"type": "error", "code": 13, "text": "ask the leader"}
-
-        if os.environ.get("AFTER_RESTART") == "read-only" and self.has_restarted and request["type"] == "add":
+        if self.trait in ("read-only", "refuses-late") and request["type"] == "add":
+            time.sleep(6 if self.trait == "refuses-late" else 0)
             return {"type": "error", "code": 11, "text": "read-only"}
 
         own = self.merge([request["element"]] if request["type"] == "add" else [])
@@ -71,6 +75,7 @@ class Server:
                 missing -= 1
             if missing == 0:
                 return {"type": "add_ok"} if request["type"] == "add" else reply | {"type": "read_ok"}
+        self.trait = os.environ.get("WITHOUT_QUORUM", self.trait)
         return {"type": "error", "code": 13, "text": "no quorum"}
 
     def handle(self, link):

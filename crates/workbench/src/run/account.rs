@@ -56,6 +56,9 @@ pub struct Account {
     /// For each host, as of the end of the run.
     #[serde(skip)]
     pub(crate) file_uses: Vec<FileUse>,
+    /// As of the end of the run.
+    #[serde(skip)]
+    pub(crate) unready: Vec<Unready>,
     /// In the run of a test program, the requests and syncs before the final operations.
     #[serde(skip)]
     pub(crate) requests: Vec<Entry>,
@@ -168,6 +171,18 @@ pub(crate) struct Restart {
     pub(crate) code: Option<i32>,
     /// The rest of a sentence that begins with the host.
     pub(crate) description: String,
+}
+
+/// A server that runs, but has not become ready since its last restart.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Unready {
+    pub(crate) host: NodeId,
+    pub(crate) uptime: Duration,
+    /// Its key `ready.timeout`.
+    pub(crate) timeout: Duration,
+    /// What it lacks, as a clause.
+    pub(crate) problem: String,
+    pub(crate) last_line: Option<String>,
 }
 
 /// The executions of an operator command, in a run or in a sweep.

@@ -1,17 +1,17 @@
 //! The hosts of a run: starts, kills and pauses them, and opens clients. `host` is a row of their
 //! table. `membership` handles joins and leaves, `machines` the hosts of a cluster file, `hardware`
-//! clocks and disks, `exits` what follows an exit, `disturbed_starts` which exits during a start
-//! a fault explains, `startup` the CPU limit during a start, `commands` the operator commands, and
+//! clocks and disks, `exits` what follows an exit, `restarts` whether a server becomes ready
+//! again, `startup` the CPU limit during a start, `commands` the operator commands, and
 //! `durability` which hosts are meant to survive a kill.
 
 mod commands;
-mod disturbed_starts;
 mod durability;
 mod exits;
 mod hardware;
 mod host;
 mod machines;
 mod membership;
+mod restarts;
 pub(crate) mod snapshots;
 mod startup;
 

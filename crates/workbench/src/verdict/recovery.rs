@@ -5,11 +5,12 @@
 //! sent no reply for a long time. A node that replies after the client's timeout is slow, not hung.
 //! But if the client of a cluster file reports its own timeout, the server has not replied.
 //!
-//! A cluster must also serve each of its `functions` again. In a sweep, `outages` compares it with
-//! what it could do in the probe.
+//! A cluster must also serve each of its `functions` again, and its restarted servers must become
+//! ready (`starts`). In a sweep, `outages` compares it with what it could do in the probe.
 
 mod functions;
 mod outages;
+mod starts;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -21,9 +22,11 @@ use glomers_protocol::{ErrorCode, NodeId};
 
 use self::functions::{Functions, Lapse};
 use self::outages::WriteOutages;
+use self::starts::StuckStart;
 use super::phase::Phase;
 use super::run_facts::is_local;
 use crate::plan::{Behavior, KillStorage, Plan};
+use crate::run::account::Account;
 use crate::text::{count, excerpt, grouped};
 use crate::workloads::clients::{Relay, ReplyLog, is_timeout};
 use crate::workloads::generator::LAST;
@@ -181,7 +184,13 @@ impl Recovery {
 
     /// `:recovery` of the results. `None` if the plan does not ask for it and the nodes kept
     /// serving.
-    pub(super) fn judge(&self, plan: &Plan, phase: &Phase, replies: &ReplyLog) -> Option<Verdict> {
+    pub(super) fn judge(
+        &self,
+        plan: &Plan,
+        phase: &Phase,
+        replies: &ReplyLog,
+        account: &Account,
+    ) -> Option<Verdict> {
         // Nodes that have lost their disks may never be able to serve again.
         if plan.nemesis_kill_storage == KillStorage::Lost {
             return None;
@@ -198,7 +207,9 @@ impl Recovery {
         let is_overdue = |lapse: &&Lapse<'_>| {
             lapse.is_proven() && self.is_past_recovery(phase, lapse.last_failure_ns())
         };
-        let violation = (self.cluster_is_down(is_required, phase, replies).filter(|_| has_waited))
+        let stuck = self.relay.and_then(|_| StuckStart::longest(account, phase));
+        let violation = (stuck.as_ref().and_then(StuckStart::violation))
+            .or_else(|| self.cluster_is_down(is_required, phase, replies).filter(|_| has_waited))
             .or_else(|| self.hang(phase, replies))
             .or_else(|| lapses.iter().find(is_overdue).map(Lapse::finding))
             .or_else(|| self.outages.as_ref()?.lost_redundancy(replies));
@@ -237,8 +248,8 @@ impl Recovery {
                 );
                 (Validity::Unknown, Some(Finding::of(FindingKind::Recovery, sentence, [])))
             }
-            None => match lapses.first() {
-                Some(lapse) => (Validity::Unknown, Some(lapse.doubt())),
+            None => match stuck.map(|it| it.doubt()).or_else(|| lapses.first().map(Lapse::doubt)) {
+                Some(doubt) => (Validity::Unknown, Some(doubt)),
                 None => (Validity::Valid, None),
             },
         };

@@ -23,9 +23,9 @@ use serde::{Deserialize, Serialize, Serializer};
 
 pub(crate) use self::relay::Relay;
 use self::reply_log::ClientLog;
-#[cfg(test)]
-pub(crate) use self::reply_log::reply_log_of;
 pub use self::reply_log::{ErrorTally, ReplyFault, ReplyLog, RequestTally, UnusableReplies};
+#[cfg(test)]
+pub(crate) use self::reply_log::{LateReply, reply_log_of};
 pub(crate) use self::uncaught::UncaughtErrors;
 use super::schema;
 use super::schema::{Reply, Rpc};

@@ -42,6 +42,7 @@ impl Runner<'_> {
             excused_exits: mem::take(&mut self.cluster.excused_exits),
             commands: self.cluster.command_tallies(&self.world),
             file_uses: self.cluster.file_uses(&self.world),
+            unready: self.cluster.unready_hosts(&self.world),
             logs: mem::take(&mut self.cluster.logs),
             requests,
             exchanges,

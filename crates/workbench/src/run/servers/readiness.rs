@@ -16,6 +16,7 @@ use super::exit::server_name;
 use super::logs::{Logs, quote_end};
 use crate::plan::cluster_file::definition::{Ready, SETUP};
 use crate::plan::span::Span;
+use crate::run::account::Unready;
 use crate::text::excerpt;
 
 /// How many listening addresses a message lists.
@@ -130,6 +131,26 @@ impl Servers {
             self.logs.awaited(&self.hosts[index], &server.name).is_none()
                 && port.is_none_or(|port| listeners.iter().any(|address| address.port() == port))
                 && uptime >= after
+        })
+    }
+
+    /// Why a host that has restarted is not ready. A server may log its line only at its first
+    /// start, so a missing line counts only if the host listens on no port either.
+    pub(crate) fn unready(
+        &self,
+        index: usize,
+        listeners: &[SocketAddrV4],
+        uptime: Duration,
+    ) -> Option<Unready> {
+        let host = &self.hosts[index];
+        self.definition.servers_on(index).find_map(|(server, _, settings)| {
+            let is_closed = |port: &u16| listeners.iter().all(|address| address.port() != *port);
+            let closed = settings.ready.port.filter(is_closed).map(Condition::Port);
+            let awaited = self.logs.awaited(host, &server.name).filter(|_| listeners.is_empty());
+            let (problem, _) = closed.or(awaited.map(Condition::Log))?.explain(listeners);
+            let last_line = self.logs.lines(host, &server.name).pop();
+            let timeout = settings.ready.timeout;
+            Some(Unready { host: host.clone(), uptime, timeout, problem, last_line })
         })
     }
 

@@ -119,10 +119,17 @@ fn watch_workload(
         subject.sample.get_or_insert_with(|| Sample::of(&run));
         let account = &run.conclusion.facts.account;
         subject.has_threads |= account.thread_switches >= MIN_SWITCHES;
+        let has_served = successes(&run).filter(|at| *at <= uptime).count() >= MIN_SUCCESSES;
+        let has_served_again = successes(&run).any(|at| at > uptime);
+        let is_last_try = LENGTHS_S.last() == Some(&uptime.as_secs());
         for (index, host) in victims.clone() {
-            if let Some(used) = account.file_uses.get(index) {
-                subject.add_restart(&host.role, used, uptime);
+            let Some(mut used) = account.file_uses.get(index).cloned() else { continue };
+            // A server that hangs at its restart may never get to read its files.
+            let is_unready = account.unready.iter().any(|it| it.host == host.name);
+            if has_served && !has_served_again && is_last_try {
+                used.has_failed |= is_unready || used.has_synced;
             }
+            subject.add_restart(&host.role, &used, uptime);
         }
         // A node without files need not survive its restart.
         let is_promised = !names.is_empty()
@@ -137,8 +144,7 @@ fn watch_workload(
         let is_recovering = (subject.has_syncs
             || account.file_uses.iter().any(|it| it.has_written))
             && subject.durable_roles.is_empty()
-            && successes(&run).all(|at| at <= uptime);
-        let has_served = successes(&run).filter(|at| *at <= uptime).count() >= MIN_SUCCESSES;
+            && !has_served_again;
         subject.is_uncertain = !has_served || is_recovering;
         if !subject.is_uncertain || is_broken(&run) {
             break;

@@ -123,7 +123,7 @@ impl Setup {
     pub(super) fn has_observed(&self, is_seen: bool, otherwise: &str) -> Result<(), Reason> {
         require(
             is_seen || !self.subject.is_uncertain,
-            "unknown: too few operations succeeded in the probe",
+            "unknown: too few operations succeeded in the probe, before or after its restart",
         )?;
         require(is_seen, otherwise)
     }

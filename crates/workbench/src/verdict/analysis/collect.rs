@@ -46,7 +46,7 @@ impl Observed {
         let sanitizers = is_strict.then(|| sanitizers::judge(&account.logs)).flatten();
         let recovery = observers
             .recovery
-            .judge(plan, &observers.phase, reports.replies)
+            .judge(plan, &observers.phase, reports.replies, &account)
             .filter(|_| judges_requests);
 
         let is_proven = checked.has_violation || !plan.definition().checker.needs_the_end;

@@ -95,14 +95,20 @@ impl Functions {
         lapses
     }
 
-    /// Whether a late reply may belong to a request of the lapse.
+    /// Whether late replies contradict a lapse: one that was served, or for a node that seems to
+    /// hang, more than a rare refusal.
     pub(super) fn is_only_slow(&self, lapse: &Lapse<'_>, replies: &ReplyLog) -> bool {
-        replies.served_late(lapse.entries()).any(|reply| {
+        let may_be_own = replies.late_replies(lapse.entries()).filter(|reply| {
             let is_of_other_node = lapse.node.is_some_and(|node| *node != reply.node);
             let is_of_other_function =
-                self.0.keys().any(|other| other != lapse.function && *other == reply.function());
+                self.0.keys().any(|other| other != lapse.function && *other == reply.kind);
             !is_of_other_node && !is_of_other_function
-        })
+        });
+        let (refused, served): (Vec<_>, Vec<_>) = may_be_own.partition(|reply| reply.is_refusal);
+
+        let unanswered = lapse.failures.len().saturating_sub(refused.len());
+        let is_refusing = !refused.is_empty() && !are_rare(refused.len() as u64, unanswered as u64);
+        !served.is_empty() || lapse.node.is_some() && is_refusing
     }
 
     fn outcomes(&mut self, operation: &Operation, node: &NodeId) -> &mut Outcomes {
@@ -117,9 +123,14 @@ impl Outcomes {
         let unanswered = self.failures.len() as u64 - refused;
         match refused {
             0 => unanswered > 0 && unanswered + self.early_timeouts >= MIN_FAILED,
-            _ => unanswered >= MIN_FAILED * (1 + refused),
+            _ => are_rare(refused, unanswered),
         }
     }
+}
+
+/// Whether this many refusals are too few to excuse that many requests without a reply.
+fn are_rare(refused: u64, unanswered: u64) -> bool {
+    unanswered >= MIN_FAILED * (1 + refused)
 }
 
 impl<'a> Lapse<'a> {
@@ -197,6 +208,7 @@ impl<'a> Lapse<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::workloads::clients::LateReply;
 
     /// The lapses after these outcomes of writes, such as `aS`: at node `a`, one was served.
     /// `R` is a refusal, `T` a timeout and `E` an early one. The faults end at the `|`.
@@ -224,21 +236,26 @@ mod tests {
     }
 
     #[test]
-    fn only_a_late_reply_of_the_same_node_and_function_excuses_a_hang() {
+    fn only_late_replies_of_the_same_node_and_function_excuse_a_hang() {
         let mut functions = Functions::default();
         let at = |index, f| Operation { time_ns: index, index, ..Operation::invoke(0, f, 1) };
         functions.observe_served(&at(0, "read"), &"a".into());
         functions.observe_served(&at(1, "write"), &"a".into());
-        for index in 10..13 {
+        for index in 10..20 {
             functions.observe_failure(&at(index, "write"), &"a".into(), true);
         }
 
         let [lapse] = &functions.lapses(5, 2)[..] else { panic!("one node hangs") };
-        for (node, kind, expected) in
-            [("a", "write_ok", true), ("a", "read_ok", false), ("b", "write_ok", false)]
-        {
-            let replies = ReplyLog::with_late_reply(11, node, kind);
-            assert_eq!(functions.is_only_slow(lapse, &replies), expected, "{kind} from {node}");
+        for (node, kind, is_refusal, times, expected) in [
+            ("a", "write", false, 1, true),
+            ("a", "read", false, 1, false),
+            ("b", "write", false, 1, false),
+            ("a", "write", true, 1, false),
+            ("a", "write", true, 8, true),
+        ] {
+            let reply = LateReply { node: node.into(), kind, is_refusal };
+            let replies = ReplyLog::with_late_replies(11, vec![reply.clone(); times]);
+            assert_eq!(functions.is_only_slow(lapse, &replies), expected, "{times} of {reply:?}");
         }
     }
 

@@ -218,7 +218,7 @@ impl Outage {
         let Some((first, last)) = self.first_failure.zip(self.failures.values().max()) else {
             return false;
         };
-        replies.served_late(first..*last).any(|reply| reply.function() != "read")
+        replies.late_replies(first..*last).any(|reply| !reply.is_refusal && reply.kind != "read")
     }
 }
 
@@ -255,6 +255,7 @@ fn seconds(time: Time) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::workloads::clients::LateReply;
 
     #[test]
     fn only_a_late_write_excuses_an_outage() {
@@ -263,11 +264,15 @@ mod tests {
             failures: BTreeMap::from([("a".into(), 20)]),
             ..Outage::new(Time::ZERO, SETTLING)
         };
-        for (entry, kind, expected) in
-            [(15, "write_ok", true), (15, "read_ok", false), (5, "write_ok", false)]
-        {
-            let replies = ReplyLog::with_late_reply(entry, "a", kind);
-            assert_eq!(outage.was_only_slow(&replies), expected, "{kind} at entry {entry}");
+        for (entry, kind, is_refusal, expected) in [
+            (15, "write", false, true),
+            (15, "write", true, false),
+            (15, "read", false, false),
+            (5, "write", false, false),
+        ] {
+            let reply = LateReply { node: "a".into(), kind, is_refusal };
+            let replies = ReplyLog::with_late_replies(entry, vec![reply.clone()]);
+            assert_eq!(outage.was_only_slow(&replies), expected, "{reply:?} at entry {entry}");
         }
     }
 }

@@ -10,7 +10,6 @@ use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
-use glomers_protocol::internal::message_type;
 use glomers_protocol::{Body, ErrorCode, NodeId, RawValue, RpcError};
 use serde::Deserialize;
 
@@ -38,9 +37,9 @@ pub struct ReplyLog {
     /// The timeouts of each node since it last served a request, however late. Without a relay,
     /// any message to a client counts as that.
     unserved: BTreeMap<NodeId, u64>,
-    /// The number of entries in the history: now, and at each request that was served too late.
+    /// The number of entries in the history: now, and at each late reply.
     history_length: u64,
-    served_late: BTreeMap<u64, Vec<LateReply>>,
+    late: BTreeMap<u64, Vec<LateReply>>,
 }
 
 /// The requests of one type.
@@ -108,19 +107,14 @@ pub enum ReplyFault {
     Late,
 }
 
-/// A reply that is no error, and that arrived after its request had timed out.
+/// A reply that arrived after its request had timed out.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct LateReply {
     pub(crate) node: NodeId,
-    /// Its type, such as `read_ok`.
-    kind: String,
-}
-
-impl LateReply {
-    /// The type of its request, if its own is named as usual.
-    pub(crate) fn function(&self) -> &str {
-        self.kind.strip_suffix("_ok").unwrap_or(&self.kind)
-    }
+    /// The type of its request.
+    pub(crate) kind: &'static str,
+    /// Whether a server has turned its client away. Otherwise the reply is no error.
+    pub(crate) is_refusal: bool,
 }
 
 impl ReplyFault {
@@ -232,17 +226,16 @@ impl ReplyLog {
         self.history_length += 1;
     }
 
-    /// The requests that were served after their timeouts, between these entries of the history.
-    pub(crate) fn served_late(&self, entries: Range<u64>) -> impl Iterator<Item = &LateReply> {
-        let later = self.served_late.range(entries.start + 1..);
+    /// The late replies between these entries of the history.
+    pub(crate) fn late_replies(&self, entries: Range<u64>) -> impl Iterator<Item = &LateReply> {
+        let later = self.late.range(entries.start + 1..);
         later.take_while(move |(at, _)| **at <= entries.end).flat_map(|(_, replies)| replies)
     }
 
-    /// A log with one late reply, which arrived when the history had this many entries.
+    /// A log with these late replies, which arrived when the history had this many entries.
     #[cfg(test)]
-    pub(crate) fn with_late_reply(entries: u64, node: &str, kind: &str) -> Self {
-        let reply = LateReply { node: node.into(), kind: kind.to_owned() };
-        Self { served_late: BTreeMap::from([(entries, vec![reply])]), ..Self::default() }
+    pub(crate) fn with_late_replies(entries: u64, replies: Vec<LateReply>) -> Self {
+        Self { late: BTreeMap::from([(entries, replies)]), ..Self::default() }
     }
 
     /// Records a reply that arrived this long after its request, and returns what it means.
@@ -382,12 +375,15 @@ impl ClientLog {
     pub(crate) fn unexpected(&self, src: &str, body: &RawValue) {
         let (fault, detail) = self.state.borrow().classify(body);
         let mut shared = self.shared.borrow_mut();
-        shared.observe_reply(src, body.get(), Duration::MAX);
-        if fault == ReplyFault::Late && !has_type(body, RpcError::TYPE) {
-            let history_length = shared.history_length;
-            let kind = message_type(body.get()).unwrap_or_default().into_owned();
-            let reply = LateReply { node: src.into(), kind };
-            shared.served_late.entry(history_length).or_default().push(reply);
+        let response = shared.observe_reply(src, body.get(), Duration::MAX);
+        let is_refusal = response == Response::Refused;
+        if fault == ReplyFault::Late
+            && (is_refusal || !has_type(body, RpcError::TYPE))
+            && let Some(kind) = self.state.borrow().timed_out_request(body)
+        {
+            let entries = shared.history_length;
+            let reply = LateReply { node: src.into(), kind, is_refusal };
+            shared.late.entry(entries).or_default().push(reply);
         }
 
         if fault == ReplyFault::SecondReply
@@ -416,6 +412,12 @@ fn has_type(body: &RawValue, name: &str) -> bool {
 }
 
 impl ClientState {
+    /// The type of the request that a late reply answers.
+    fn timed_out_request(&self, body: &RawValue) -> Option<&'static str> {
+        let keys: Keys<'_> = serde_json::from_str(body.get()).ok()?;
+        self.timed_out.get(&keys.in_reply_to?.get().parse().ok()?).copied()
+    }
+
     /// Why a message can't be used as a reply, and what exactly is wrong with it.
     fn classify(&self, body: &RawValue) -> (ReplyFault, String) {
         let keys: Keys<'_> = match serde_json::from_str(body.get()) {

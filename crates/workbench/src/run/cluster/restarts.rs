@@ -1,4 +1,4 @@
-//! Whether a fault explains that a restarted server has exited before it was ready.
+//! Whether a restarted server becomes ready, and whether a fault explains an exit before that.
 //!
 //! An ordinary service exits if it can't reach its database at its start, and leaves the restart to
 //! its supervisor. A server with a corrupt file exits in the same way, but goes on doing so when
@@ -12,6 +12,7 @@ use glomers_world::World;
 use super::Cluster;
 use super::exits::Circumstances;
 use super::host::Host;
+use crate::run::account::Unready;
 
 /// A server without the key `ready` counts as starting for this long.
 const UNANNOUNCED_START: Duration = Duration::from_secs(1);
@@ -20,9 +21,7 @@ impl Cluster {
     /// Records which restarted servers have become ready. Call it after each turn, because the
     /// listeners of a server are unknown once it has exited.
     pub(crate) fn observe_readiness(&mut self, world: &World) {
-        let Some(servers) = self.real_servers.as_ref().filter(|_| self.retries_starts) else {
-            return;
-        };
+        let Some(servers) = &self.real_servers else { return };
         for (index, host) in self.hosts.iter_mut().enumerate() {
             if let (None, Some(process)) = (host.ready_at, host.process)
                 && servers.is_ready(index, &world.listeners(process), Duration::MAX)
@@ -31,6 +30,20 @@ impl Cluster {
                 host.ready_at = Some(world.now() + rest);
             }
         }
+    }
+
+    /// The servers that still run without having become ready since their last restart. After an
+    /// error of its disk, a server may wait for its next one.
+    pub(crate) fn unready_hosts(&self, world: &World) -> Vec<Unready> {
+        let unready = |(index, host): (usize, &Host)| {
+            if host.ready_at.is_some() || host.disk_state.has_failed_call {
+                return None;
+            }
+            let listeners = world.listeners(self.running_host(world, index)?);
+            let uptime = world.now().since(host.started_at);
+            self.real_servers.as_ref()?.unready(index, &listeners, uptime)
+        };
+        self.hosts.iter().enumerate().filter_map(unready).collect()
     }
 
     /// Whether the host with this index, which has just exited, was in a disturbed start.
