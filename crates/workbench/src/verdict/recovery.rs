@@ -171,7 +171,7 @@ impl Recovery {
             return;
         }
         if operation.is_ok() {
-            outages.observe_success(operation);
+            outages.observe_success(operation, phase.node(thread));
         } else if !is_served(operation) {
             outages.observe_failure(operation, phase.node(thread));
         }

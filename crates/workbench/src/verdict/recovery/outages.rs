@@ -110,8 +110,10 @@ impl WriteOutages {
         self.state = State::Absence { node: node.clone(), calm, outage };
     }
 
-    pub(super) fn observe_success(&mut self, write: &Operation) {
+    pub(super) fn observe_success(&mut self, write: &Operation, node: &NodeId) {
         match &mut self.state {
+            // A node that needs no quorum may go on accepting the writes of its own client.
+            State::Absence { node: absent, .. } if absent == node => {}
             State::Absence { outage, .. } => {
                 *outage = Outage::new(Time::from_ns(write.time_ns), outage.min_length);
             }
@@ -143,8 +145,9 @@ impl WriteOutages {
         let name = excerpt(node.as_str(), 80);
         let sentence = format!(
             "The nodes no longer serve writes without {name}, as they did before any fault. No \
-             write succeeded from {:.3} s to {:.3} s, while only {name} was cut off. Before that, \
-             no fault had been active for at least {} s.",
+             write succeeded at another node from {:.3} s to {:.3} s, while only {name} was cut \
+             off. Before that, no fault had been active for at least {} s. Look for a lost replica \
+             among the other nodes.",
             seconds(outage.start),
             seconds(outage.end),
             outage.min_length.as_secs(),
@@ -256,6 +259,41 @@ fn seconds(time: Time) -> f64 {
 mod tests {
     use super::*;
     use crate::workloads::clients::LateReply;
+
+    #[test]
+    fn a_write_at_the_absent_node_does_not_end_an_outage() {
+        let nodes = Vec::from(["a", "b"].map(NodeId::from));
+        let at = |second: u64| Operation {
+            index: second,
+            time_ns: second * 1_000_000_000,
+            ..Operation::invoke(0, "write", 1)
+        };
+        for (writer, is_lost) in [(&nodes[0], true), (&nodes[1], false)] {
+            let (node, outage) = (nodes[0].clone(), Outage::new(Time::ZERO, SETTLING));
+            let mut outages = WriteOutages {
+                redundancy: Redundancy { dispensable: nodes.clone(), ..Redundancy::default() },
+                endpoints: nodes.clone(),
+                state: State::Absence { node, calm: SETTLING, outage },
+                needed: BTreeSet::new(),
+                violations: Vec::new(),
+                slow_recoveries: Vec::new(),
+            };
+            outages.observe_success(&at(8), writer);
+            outages.observe_failure(&at(9), &nodes[1]);
+
+            let State::Absence { node, calm, outage } =
+                mem::replace(&mut outages.state, State::Serving)
+            else {
+                panic!("no fault has ended");
+            };
+            outages.end_absence(node, calm, outage);
+            assert_eq!(
+                outages.lost_redundancy(&ReplyLog::default()).is_some(),
+                is_lost,
+                "{writer}"
+            );
+        }
+    }
 
     #[test]
     fn only_a_late_write_excuses_an_outage() {
