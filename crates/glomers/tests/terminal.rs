@@ -69,6 +69,17 @@ fn screen(sandbox: &Sandbox, line: &str) -> Vec<String> {
     lines
 }
 
+#[test]
+fn a_document_is_not_wrapped_on_a_terminal() {
+    let sandbox = Sandbox::new();
+    sandbox.write("history.jsonl", include_str!("../../../docs/src/histories/history.jsonl"));
+    for format in ["junit", "json", "edn"] {
+        let command = format!("check history.jsonl --format {format}");
+        let piped = sandbox.glomers(&command).stdout;
+        assert_eq!(screen(&sandbox, &command), Vec::from_iter(piped.lines()));
+    }
+}
+
 /// A node that fails in the way that its argument names, with as much noise as it can.
 const NOISY: &str = r#"#!/usr/bin/env python3
 import json, sys

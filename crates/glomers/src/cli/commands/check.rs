@@ -23,7 +23,6 @@ use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
 use crate::cli::terminal::verdict::Format;
-use crate::report::junit;
 use crate::report::junit::Case;
 
 /// The options of `glomers check`.
@@ -164,7 +163,7 @@ impl CheckArguments {
         match self.format {
             Format::Human => output::print(&report::human(&answers))?,
             Format::Edn | Format::Json => self.format.print_map(&report::results(&answers))?,
-            Format::Junit => output::print(&junit(&answers)?)?,
+            Format::Junit => print_junit(&answers)?,
         }
         Ok(status)
     }
@@ -210,8 +209,8 @@ impl CheckArguments {
     }
 }
 
-/// One test for each history, named after it.
-fn junit(answers: &[Answer]) -> Result<String, CliError> {
+/// Prints one test for each history, named after it.
+fn print_junit(answers: &[Answer]) -> Result<(), CliError> {
     let paths: Vec<String> =
         answers.iter().map(|answer| answer.path.display().to_string()).collect();
     let cases = answers.iter().zip(&paths).map(|(answer, path)| Case {
@@ -223,7 +222,7 @@ fn junit(answers: &[Answer]) -> Result<String, CliError> {
         output: "",
         time: None,
     });
-    Ok(junit::report("glomers check", cases)?)
+    output::print_junit("glomers check", cases)
 }
 
 fn checker_values() -> impl Iterator<Item = PossibleValue> {

@@ -89,7 +89,7 @@ impl DiffArguments {
         let names = [&self.old, &self.new].map(|path| path.display().to_string());
         let comparison = Comparison::new(&plan.workload, names, seeds);
         match self.format {
-            _ if self.markdown => output::print(&comparison.to_markdown())?,
+            _ if self.markdown => output::print_page(&comparison.to_markdown())?,
             PlainFormat::Json => output::print_document(&comparison.to_json())?,
             PlainFormat::Human => output::print(&comparison.to_text())?,
         }

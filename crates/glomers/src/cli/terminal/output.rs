@@ -10,8 +10,9 @@ use std::io::{self, Write};
 use glomers_protocol::text;
 
 use super::{bar, workflow};
-use crate::cli::error::OutputError;
+use crate::cli::error::{CliError, OutputError};
 pub(crate) use crate::platform::tty::columns;
+use crate::report::junit::{self, Case};
 use crate::text::{shell, wrap};
 
 /// Prints results on stdout, in color on a terminal. A closed pipe, as in `glomers doc | head`, is
@@ -87,12 +88,16 @@ pub(crate) fn print_document(text: &str) -> Result<(), OutputError> {
     }
 }
 
-/// Prints an XML document, whose text is already escaped.
+/// Prints a JUnit report, which is the same on a terminal, in a file and on a CI server.
 ///
 /// # Errors
 /// As [`print`].
-pub(crate) fn print_xml(text: &str) -> Result<(), OutputError> {
-    write_out(&text.replace("##[", "##&#91;"))
+pub(crate) fn print_junit<'a>(
+    suite: &str,
+    cases: impl IntoIterator<Item = Case<'a>>,
+) -> Result<(), CliError> {
+    let xml = junit::report(suite, cases)?;
+    Ok(write_out(&xml.replace("##[", "##&#91;"))?)
 }
 
 /// Prints a line on stderr, if it can be written.

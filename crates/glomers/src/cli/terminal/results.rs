@@ -13,7 +13,7 @@ use super::output;
 use super::verdict::{Format, full};
 use crate::cli::error::CliError;
 use crate::execution::Report;
-use crate::report::junit::{self, Case};
+use crate::report::junit::Case;
 use crate::store::summary::State;
 use crate::text::shell;
 
@@ -101,6 +101,6 @@ impl RunResults {
             output: if run.validity == Validity::Valid { "" } else { &run.explanation },
             time: Some(run.real_time),
         });
-        Ok(output::print_xml(&junit::report(suite, cases)?)?)
+        output::print_junit(suite, cases)
     }
 }

@@ -28,7 +28,7 @@ use crate::cli::terminal::results::github;
 use crate::cli::terminal::verdict::Format;
 use crate::execution;
 use crate::platform::signals;
-use crate::report::junit::{self, Case};
+use crate::report::junit::Case;
 use crate::report::{findings, relations};
 use crate::store::related::{FailedSeed, Group, Sweep};
 use crate::store::rows::LatestRows;
@@ -376,8 +376,8 @@ impl<'a> Summary<'a> {
         self.accept = Some("merge the shards, and then accept the finding".to_owned());
     }
 
-    /// JUnit XML with the whole search as one test, and one more for each case that met a fault.
-    fn to_junit(&self, name: &str, text: &str) -> Result<String, CliError> {
+    /// Prints the whole search as one test, and one more for each case that met a fault.
+    fn print_junit(&self, name: &str, text: &str) -> Result<(), CliError> {
         let whole = Case {
             name,
             class: self.workload,
@@ -398,7 +398,7 @@ impl<'a> Summary<'a> {
                 ..whole
             })
         });
-        Ok(junit::report("glomers sweep", [whole].into_iter().chain(cases))?)
+        output::print_junit("glomers sweep", [whole].into_iter().chain(cases))
     }
 
     /// The headline of a case's first row, and the case's counts with all its rows.
@@ -467,7 +467,7 @@ impl<'a> Summary<'a> {
         github::publish_search(&name, self.validity, &self.verdict, &details);
         format.print_prose(&ending.for_terminal(page, self.accept.as_deref()))?;
         if format == Format::Junit {
-            output::print(&self.to_junit(&name, &text)?)?;
+            self.print_junit(&name, &text)?;
         }
         let [failures, doubts] = [&self.failures, &self.doubts]
             .map(|groups| Value::Vector(groups.iter().map(|it| it.value.clone()).collect()));
