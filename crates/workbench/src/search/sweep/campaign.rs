@@ -211,7 +211,7 @@ impl Campaign {
         let left_out = self
             .probe_seeds
             .is_empty()
-            .then(|| "had a failure, which --strategy leaves unjudged".to_owned());
+            .then(|| "one of its runs failed, which --strategy leaves unjudged".to_owned());
         let probe = (!self.subject().failed_runs.is_empty()).then(|| (PROBE.to_owned(), left_out));
         strategies.extend(probe);
         let cases = self.setup.survey().map(|survey| survey.cases.clone()).unwrap_or_default();

@@ -88,7 +88,7 @@ impl Effects {
             by_reason.entry(row.reason.as_deref()).or_default().push(&row.name);
         }
         let groups = by_reason.iter().map(|(reason, names)| {
-            let reason = reason.unwrap_or("the sweep ended first");
+            let reason = reason.unwrap_or("too few seeds ran");
             format!("{} ({reason})", list(names, names.len()))
         });
         (!by_reason.is_empty()).then(|| format!("Not tried: {}.", joined(groups, "; ")))
