@@ -94,6 +94,8 @@
 //!   hidden from the auxiliary vector, but not from the ID registers. Pointer authentication is
 //!   off. A spin loop that executes an exclusive store is preempted. A program with a sanitizer has
 //!   random addresses in a container. No call sites are patched, and every write is trapped.
+//! - **Sanitizers.** In a container with a seccomp profile, on a kernel with `vm.mmap_rnd_bits`
+//!   above 28, a sanitized program may keep its random addresses.
 //! - **Data races.** Only one thread runs. Threads switch at system calls, in spin loops, and where
 //!   the caller stalls one. Memory is always sequentially consistent.
 //! - **Spinning on memory.** A loop without system calls whose state never repeats, such as one
@@ -111,6 +113,8 @@
 //! - **Stack addresses** depend on the lengths of the program's path, arguments and environment.
 //!   Some runtimes, such as Ruby's, mix a stack address into their random seeds. For identical
 //!   runs, use the same path, arguments and environment, including `PWD`.
+//!   Python's stalls likewise depend on the names of the project's files.
+//! - **A blocked `SIGCONT`** may be lost if its process computes for long before it accepts it.
 //! - **CPU time.** CPU-time clocks return virtual time, and CPU-time timers never fire.
 //! - **The contents of `/proc` and `/sys`**, file times, memory sizes, and `/proc` paths built from
 //!   an id, since the program's ids are not the kernel's. A [`Machine`] covers the common ones, but

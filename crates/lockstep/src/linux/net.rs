@@ -5,6 +5,10 @@
 //! and `fork` remain the kernel's, and no timer of the kernel is involved. The supervisor holds the
 //! other end, and keeps the state that TCP or UDP would have. A socket is identified by its inode.
 //!
+//! Some differences from Linux remain. A datagram is never fragmented, and data that arrives after
+//! `shutdown(SHUT_RD)` is discarded. `/proc/net/tcp` and `TCP_INFO` have no timers or statistics.
+//! `splice` fails with `EINVAL`, after which Go and Rust fall back to `read` and `write`.
+//!
 //! - `wire`: the Unix sockets, and how they are made to look like TCP sockets;
 //! - `address`: how IPv4 and IPv6 addresses relate;
 //! - `options`: socket options;

@@ -3,7 +3,7 @@
 //!
 //! Each process of a node may open the file. Some SDKs truncate it when they start, and write
 //! without `O_APPEND`. An earlier writer then continues at its old offset, after a hole of zero
-//! bytes, which the new one fills.
+//! bytes, which the new one fills. In real time, a truncation loses the unread lines.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom};

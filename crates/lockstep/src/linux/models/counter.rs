@@ -2,7 +2,8 @@
 //!
 //! Entropy sources such as that of AWS-LC time their own code with it, and abort if the durations
 //! don't vary. So each read of a ticking counter also advances it by a random step. The clocks are
-//! not affected, and catch up when the program waits.
+//! not affected, and catch up when the program waits. AWS-LC can still take seconds of real time
+//! for its first random number.
 
 use super::rng::{Rng, Stream};
 

@@ -37,7 +37,8 @@ use crate::workloads::generator::{Aim, Wanted};
 /// The fraction of the episodes that attack the leader, if any host would do.
 const ON_LEADER: f64 = 2.0 / 3.0;
 /// Heartbeats make idle minutes cost as much as many seeds. After this much work, which takes
-/// about a second, all hosts are paused for the rest.
+/// about a second, all hosts are paused for the rest. A server that counts ticks may therefore take
+/// no snapshot in them.
 const IDLE_WORK: u64 = 25_000;
 
 pub(super) struct EpisodeRunner {
