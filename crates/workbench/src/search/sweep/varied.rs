@@ -90,7 +90,9 @@ fn add_upgrade(plan: &mut Plan, setting: &VariedSetting) -> Option<String> {
     let mut kinds = vec![Rolling::Upgrade, Rolling::Rollback, Rolling::Downgrade];
     kinds.retain(|kind| *kind <= allowed && (*kind != Rolling::Rollback || hosts.len() > 1));
     let kind = *random.choose(&kinds)?;
-    if kind == Rolling::Rollback {
+    // Mixed versions that can't replicate would catch up after the last host, unnoticed.
+    let stays_mixed = kind == Rolling::Upgrade && hosts.len() > 1 && random.chance(0.5);
+    if stays_mixed || kind == Rolling::Rollback {
         hosts.truncate(1 + random.below(hosts.len() as u64 - 1) as usize);
     }
 
@@ -106,7 +108,8 @@ fn add_upgrade(plan: &mut Plan, setting: &VariedSetting) -> Option<String> {
     interleave(plan, stops, &mut random);
 
     let back = if kind == Rolling::Upgrade { String::new() } else { format!(" and a {kind}") };
-    Some(format!("an upgrade to {}{back}", setting.assignment(new)))
+    let upgrade = if stays_mixed { "a partial upgrade" } else { "an upgrade" };
+    Some(format!("{upgrade} to {}{back}", setting.assignment(new)))
 }
 
 /// Inserts episodes at random positions, in their order, and makes room for them.
@@ -163,9 +166,9 @@ mod tests {
     fn seeds_make_all_the_changes_that_a_file_allows_and_no_others() {
         for (key, expected_counts) in [
             ("", &[0][..]),
-            ("rolling.v = 'upgrade'", &[0, 3]),
-            ("rolling.v = 'rollback'", &[0, 2, 3, 4]),
-            ("rolling.v = 'downgrade'", &[0, 2, 3, 4, 6]),
+            ("rolling.v = 'upgrade'", &[0, 1, 2, 3]),
+            ("rolling.v = 'rollback'", &[0, 1, 2, 3, 4]),
+            ("rolling.v = 'downgrade'", &[0, 1, 2, 3, 4, 6]),
         ] {
             let mut counts = BTreeSet::new();
             for seed in 0..100 {
