@@ -84,7 +84,7 @@ fn a_restarted_server_must_become_ready_but_may_take_its_time() {
     let faults = "--nemesis kill --nemesis-interval 1 --time-limit 5";
     let sweep = format!("sweep {LOAD} --rate 6 {faults} -j 1 --seeds 0..1");
     describe(&sandbox, "listens-late", 1.0);
-    sandbox.glomers(&sweep).expect_code(0).expect_said(&["caught up only when given 90 s"]);
+    sandbox.glomers(&sweep).expect_code(0).expect_said(&["recovered only when given 90 s"]);
 
     describe(&sandbox, "never-listens", 1.0);
     let said = ["db-3 did not recover", "nothing listens on port 7000", "waiting for the lock"];
@@ -170,7 +170,7 @@ fn a_host_may_fail_to_start_until_its_lease_has_expired() {
     let Some(sandbox) = project() else { return };
     describe_with(&sandbox, "awaits-lease", 1.0, "restart = true");
     let sweep = format!("sweep {LOAD} --rate 6 --time-limit 5 -j 1 --seeds 0..1");
-    sandbox.glomers(&sweep).expect_code(0).expect_said(&["caught up only when given 90 s"]);
+    sandbox.glomers(&sweep).expect_code(0).expect_said(&["recovered only when given 90 s"]);
     let ended = sandbox.glomers(format!("{sweep} --recovery-time 10"));
     ended.expect_code(1).expect_said(&["db-3 never stayed up", "raise --recovery-time"]);
 }
@@ -182,7 +182,7 @@ fn an_upgrade_must_keep_only_the_redundancy_that_a_fresh_cluster_has_with_its_va
     let sweep = format!("sweep {LOAD} --rate 6 --strategy recovery -x -j 1 --seeds 0..4");
     let keys = "rolling.v = 'upgrade'\nvary.v = [2, 3]";
     describe_with(&sandbox, "none", 1.0, &format!("{keys}\nenv.COPIES = '{{v}}'"));
-    sandbox.glomers(&sweep).expect_code(0).expect_said(&["the absence of each replica"]);
+    sandbox.glomers(&sweep).expect_code(0).expect_said(&["the absence of each replica (the probe"]);
 
     describe_with(&sandbox, "drops-out", 1.0, &format!("{keys}\nenv.RELEASE = '{{v}}'"));
     sandbox.glomers(&sweep).expect_code(1).expect_said(&["no longer serve writes without db-"]);
@@ -193,5 +193,5 @@ fn an_upgrade_must_keep_only_the_redundancy_that_a_fresh_cluster_has_with_its_va
 fn final_reads_after_episodes_get_the_longer_wait_too() {
     let Some(sandbox) = project() else { return };
     let ended = sweep(&sandbox, "reads-stale", "--seeds 0..2");
-    ended.expect_code(0).expect_said(&["caught up only when given 90 s"]);
+    ended.expect_code(0).expect_said(&["recovered only when given 90 s"]);
 }

@@ -128,7 +128,7 @@ fn a_service_may_recover_slowly_from_repeated_faults() -> Result<(), CommandErro
     project.configure(&cluster_file("Breaker", RESETS, Format::Junit, &independent_cases(3)));
     let sweep = project.sweep(None, POINTS)?;
     assert_is_valid_and_complete(&sweep)?;
-    assert!(sweep.report.contains("the service caught up"), "{}", sweep.report);
+    assert!(sweep.report.contains("the service recovered only"), "{}", sweep.report);
     Ok(())
 }
 

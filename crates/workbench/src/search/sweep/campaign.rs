@@ -224,7 +224,11 @@ impl Campaign {
             let possible = possible_faults(base, !subject.durable_roles.is_empty());
             faults.extend(possible.into_iter().map(str::to_owned));
             if !replicas(base).is_empty() && subject.redundancy.dispensable.is_empty() {
-                faults.push(ABSENCES.to_owned());
+                faults.push(if subject.redundancy.indispensable.is_empty() {
+                    ABSENCES.to_owned()
+                } else {
+                    format!("{ABSENCES} (the probe saw no failover within --recovery-time)")
+                });
             }
         }
         Roster { strategies, irrelevant, faults, state_file, cases, reads_state }

@@ -353,11 +353,12 @@ impl Report {
         let first = late.next()?.seed;
         let total = 1 + late.count() as u64;
         let subject = match unit {
+            Unit::Seed if total == 1 => format!("seed {first}, the nodes"),
             Unit::Seed => format!("{}, such as seed {first}, the nodes", count(total, "seed")),
             Unit::Run => format!("{}, the service", count(total, "run")),
         };
         Some(format!(
-            "In {subject} caught up only when given {} s or more. To make that a failure, set \
+            "In {subject} recovered only when given {} s or more. To make that a failure, set \
              --recovery-time.\n",
             LONG_RECOVERY.as_secs()
         ))
