@@ -241,7 +241,7 @@ impl Recovery {
             }
             None if is_unconfirmed => {
                 let sentence = format!(
-                    "Recovery could not be checked: only {} began at least {} s after the faults \
+                    "Recovery could not be checked: {} began at least {} s after the faults \
                      ended, and none succeeded.",
                     count(failed, "operation"),
                     GRACE_PERIOD.as_secs()

@@ -11,6 +11,7 @@ use crate::diagnosis::values::{Body, ClientValue};
 use crate::diagnosis::wording::{self, clip, name, seconds};
 use crate::text::grouped;
 use crate::trace::HostEvent;
+use crate::workloads::clients::is_timeout;
 
 /// How much of a payload a step's summary and its full text quote, in characters.
 const QUOTE_CHARS: [usize; 2] = [32, 160];
@@ -164,9 +165,12 @@ impl Recording {
         };
         let completion = self.call_of(request).and_then(|call| call.completion.as_ref());
         let is_malformed = completion.is_some_and(|(_, end)| end.exception().is_some());
+        let has_timed_out = completion.is_some_and(|(_, end)| is_timeout(end));
         let payload = reply.payload();
         match reply.error_code() {
             _ if reply.loss().is_some() && reply.is_internal() => ", reply dropped".into(),
+            // The client has not seen this reply, so it is not the operation's outcome.
+            _ if has_timed_out => ", timed out before the reply".into(),
             Some(code) => {
                 let meaning = match completion.map(|(_, end)| end.kind) {
                     Some(OperationKind::Info) => " (outcome unknown)",

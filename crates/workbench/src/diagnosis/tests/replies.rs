@@ -1,6 +1,7 @@
 //! Operations without a reply, and nodes that exit.
 
 use super::*;
+use crate::workloads::clients::TIMED_OUT;
 
 fn echo(script: &mut Script, node: &str) -> u64 {
     script.invoke(node, json!({"type": "echo", "echo": "a"}))
@@ -35,6 +36,22 @@ fn a_late_reply_and_a_request_to_a_dead_node() {
     assert!(trails.iter().all(|trail| trail.cause_kind() == Some(EvidenceKind::NoReply)));
     insta::assert_snapshot!(format!("{}{}", trails[0], trails[1]));
     assert_eq!(Trail::of_operation(|| script.records.clone(), 10_000), None);
+}
+
+#[test]
+fn a_reply_after_the_timeout_is_not_shown_as_the_outcome() {
+    for mut reply in [json!({"type": "echo_ok"}), json!({"type": "error", "code": 11})] {
+        let mut script = Script::new();
+        let index = echo(&mut script, "n0");
+        let ended = Operation::invoke(0, "echo", ()).completed(OperationKind::Info, ());
+        script.record(ended.with_error(Value::keyword(TIMED_OUT)), None);
+        reply["in_reply_to"] = index.into();
+        script.pass("n0", "c0", &reply);
+
+        let trail = script.of_operation(index);
+        let summary = format!("{:?}", trail.steps[0]);
+        assert!(summary.contains("timed out before the reply"), "{summary}");
+    }
 }
 
 #[test]
