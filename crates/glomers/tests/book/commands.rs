@@ -215,8 +215,6 @@ fn pattern(shown: &[&str]) -> Regex {
 
 /// Creates what the pages assume: the reader's node, called `my-node`, and the book's files.
 fn prepare(directory: &Path) {
-    let levels = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/src/levels");
-    std::os::unix::fs::symlink(levels, directory.join("levels")).expect("writable");
     let python = Path::new(env!("CARGO_MANIFEST_DIR")).join("projects/python");
     fs::copy(python.join("broadcast.py"), directory.join("my-node")).expect("writable");
     fs::copy(python.join("node.py"), directory.join("node.py")).expect("writable");
