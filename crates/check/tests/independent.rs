@@ -58,6 +58,7 @@ fn assert_names_its_key(verdict: &Verdict, history: &[Operation]) {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_keyed_history_has_the_worst_verdict_of_its_parts() {
     for entry in registry::ALL.iter().filter(|entry| entry.takes_keys) {
         let mut invalid_count = 0;

@@ -92,6 +92,7 @@ fn an_exit_is_normal_only_with_restart() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn the_requests_to_an_application_inside_the_test_have_points() {
     let Some(sandbox) = project() else { return };
     sandbox.write("own.c", include_str!("nodes/own_application.c"));
@@ -143,6 +144,7 @@ fn a_service_may_exit_at_a_start_that_a_fault_disturbs() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn an_exit_that_no_fault_explains_is_a_failure() {
     let Some(sandbox) = project() else { return };
     let (corrupt, both) = ("mkdir lock", "at 500ms for 100ms kill api, worker");

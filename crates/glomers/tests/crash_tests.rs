@@ -98,6 +98,7 @@ fn a_broken_or_late_recovery_does_not_turn_off_the_crash_tests() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_crash_loop_tears_the_writes_of_one_node_dozens_of_times() {
     let Some(sandbox) = project() else { return };
     let loop_seed = "-w g-set --rate 10 --latency 1 --strategy crashes --seed 2";
@@ -119,6 +120,7 @@ fn a_plain_sweep_injects_each_promised_fault_and_lists_the_others() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn logs_and_process_ids_are_not_state() {
     let Some(sandbox) = project() else { return };
     for traits in ["never-syncs truncates", "never-syncs removes", "rotates", "checks-pid"] {
@@ -164,6 +166,7 @@ fn a_resumed_sweep_takes_its_probe_from_the_file() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn the_kills_of_a_plain_sweep_have_the_chosen_effect_on_files() {
     let Some(sandbox) = project() else { return };
     describe(&sandbox, "never-syncs", "", CLIENT);

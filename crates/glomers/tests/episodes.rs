@@ -26,6 +26,7 @@ fn a_rename_fails_in_a_command() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_start_is_interrupted() {
     finds("recovers-in-place", "", "crashes", &["at write(journal)"]);
 }
@@ -43,11 +44,13 @@ fn no_fault_is_aimed_at_a_pseudo_file() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_clean_stop_is_interrupted() {
     finds("compacts-at-stop compacts-in-place", "", "crashes", &["deploy db"]);
 }
 
 #[test]
+#[ignore = "takes long"]
 fn the_work_of_a_timer_is_interrupted() {
     finds("compacts-when-idle compacts-in-place", "", "crashes", &["at write(journal)"]);
 }

@@ -72,6 +72,7 @@ fn shop_with_resets(traits: &str) -> Option<Sandbox> {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_lost_request_outlasts_the_retries_of_a_driver() {
     let Some(sandbox) = shop_with_resets("hides-errors") else { return };
     sandbox.glomers("sweep shop.toml --strategy points --seed 3").expect_code(1).expect_said(&[

@@ -4,6 +4,7 @@ use crate::terminal::on_terminal;
 use crate::test_cases::{API, bank, sweep};
 
 #[test]
+#[ignore = "takes long"]
 fn a_service_has_seeds_only_in_a_verbose_sweep() {
     let Some(sandbox) = bank("retries-resets", "deposit", API) else { return };
     sandbox.write("glomers.toml", "[profile.default.sweep]\nstop-at-first = true");

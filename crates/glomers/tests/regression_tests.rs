@@ -40,6 +40,7 @@ fn kept(accounts: &str) -> Option<Sandbox> {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn equal_requests_are_skipped_only_while_their_number_is_unchanged() {
     let Some(sandbox) = kept("1, 1, 1, 1, 1, 1, 1") else { return };
     build(&sandbox, "1, 1, 1, 1, 1, 1, 1", -1);
@@ -57,6 +58,7 @@ fn a_reordered_request_is_found_by_its_values() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_finding_is_kept_under_its_name_and_explained_alike_by_each_command() {
     let Some(sandbox) = bank("retries-resets", "deposit", API) else { return };
     sweep(&sandbox, 1, "").expect_code(1);

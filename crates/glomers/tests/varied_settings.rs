@@ -21,6 +21,7 @@ fn scripted(sandbox: &Sandbox, script: &str, options: &str) -> Ended {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_failure_names_the_values_that_it_needs_and_keeps_only_those() {
     let Some(sandbox) = project() else { return };
     let keys = "env = { TRAITS = '{mode}', SIZE = '{size}' }\nvary.mode = ['truncates', 'safe']";
@@ -64,6 +65,7 @@ fn a_script_makes_only_the_changes_that_the_file_allows() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_sweep_finds_an_incompatible_upgrade_only_if_the_file_promises_one() {
     let Some(sandbox) = project() else { return };
     let options = "-w g-set --strategy crashes --seeds 0..3 --rate 10";

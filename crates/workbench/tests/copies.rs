@@ -214,6 +214,7 @@ fn requests_and_other_messages_may_each_cause_a_copy() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_node_may_repeat_a_request_as_soon_as_it_has_the_reply() {
     for design in [Design::PollingPeers, Design::PollingService, Design::SpinLock] {
         run(&simulation(1, 20.0), design).assert_valid();

@@ -250,9 +250,10 @@ fn assert_options_have_effects(fixture: &Sandbox, command: &str) {
 }
 
 macro_rules! commands {
-    ($($test:ident: $($command:literal),+;)*) => {
+    ($($(#[$attribute:meta])* $test:ident: $($command:literal),+;)*) => {
         const TESTED: &[&str] = &[$($($command),+),*];
         $(#[test]
+        $(#[$attribute])*
         fn $test() {
             if has_virtual_time() {
                 let fixture = fixture();
@@ -263,7 +264,9 @@ macro_rules! commands {
 }
 
 commands! {
+    #[ignore = "takes long"]
     every_option_of_test_has_an_effect: "test";
+    #[ignore = "takes long"]
     every_option_of_a_search_has_an_effect: "sweep", "merge", "diff", "shrink", "replay",
         "keep", "accept";
     every_option_of_the_course_has_an_effect: "challenge", "demo", "new", "init", "doc";
@@ -378,6 +381,7 @@ const FORMATTED: [(&str, &str); 17] = [
 ];
 
 #[test]
+#[ignore = "takes long"]
 fn every_format_for_programs_parses() {
     if !has_virtual_time() {
         return;

@@ -109,6 +109,7 @@ fn files_below(path: &Path) -> Vec<PathBuf> {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn ci_of_a_service_uploads_what_a_replay_needs_and_no_traffic() {
     let Some(ci) = bank("retries-resets", "deposit", API) else { return };
     sweep(&ci, 1, "").expect_code(1);

@@ -126,6 +126,7 @@ fn waiting_node() -> Option<Sandbox> {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_deadlock_is_described_and_located_with_any_number_of_jobs() {
     let Some(sandbox) = waiting_node() else { return };
     let [one, three] = [1, 3].map(|jobs| {

@@ -86,6 +86,7 @@ fn a_stuck_server_is_found_without_a_kill() -> Result<(), CommandError> {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn each_case_gets_its_kills() -> Result<(), CommandError> {
     let Some(project) = new_project() else { return Ok(()) };
     for format in [Format::Tap, Format::Pytest] {
@@ -98,6 +99,7 @@ fn each_case_gets_its_kills() -> Result<(), CommandError> {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn cases_that_depend_on_each_other_are_valid() -> Result<(), CommandError> {
     let Some(project) = new_project() else { return Ok(()) };
     let cases = "Deposit=deposit Dependent=statement OwnRoute=refund";
@@ -106,6 +108,7 @@ fn cases_that_depend_on_each_other_are_valid() -> Result<(), CommandError> {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn the_number_of_threads_changes_no_result() -> Result<(), CommandError> {
     let Some(bank) = Program::compile("bank") else { return Ok(()) };
     let sweep_with = |jobs| {
@@ -123,6 +126,7 @@ fn the_number_of_threads_changes_no_result() -> Result<(), CommandError> {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_service_may_recover_slowly_from_repeated_faults() -> Result<(), CommandError> {
     let Some(project) = new_project() else { return Ok(()) };
     project.configure(&cluster_file("Breaker", RESETS, Format::Junit, &independent_cases(3)));
@@ -133,6 +137,7 @@ fn a_service_may_recover_slowly_from_repeated_faults() -> Result<(), CommandErro
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_route_gets_its_faults_in_each_case_that_calls_it() -> Result<(), CommandError> {
     let Some(project) = new_project() else { return Ok(()) };
     // Both deposits have one route, and the results list the cases in reverse.
@@ -170,6 +175,7 @@ fn a_resumed_sweep_has_the_results_of_a_whole_one() -> Result<(), CommandError> 
 }
 
 #[test]
+#[ignore = "takes long"]
 fn shards_try_distinct_faults_and_merge_to_valid() -> Result<(), CommandError> {
     let Some(mut project) = new_project() else { return Ok(()) };
     project.jobs = 2;

@@ -32,6 +32,7 @@ fn sweep(project: &Project, design: Design, state: Option<&str>) -> Sweep {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_state_that_fails_or_is_too_large_stops_the_probe() {
     let Some(project) = new_project() else { return };
     let control = sweep(&project, Design::IdempotentRetry, Some(STATE));
@@ -57,6 +58,7 @@ fn a_store_whose_data_is_unknown_is_listed_as_not_judged() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn only_the_captured_payloads_have_the_data() {
     let Some(project) = new_project() else { return };
     let sweep = sweep(&project, Design::DriverRetry, Some(STATE));

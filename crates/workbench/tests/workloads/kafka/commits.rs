@@ -114,6 +114,7 @@ fn run(simulation: &Simulation, design: Design) -> Outcome {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn offsets_in_seq_kv_pass_with_a_warning_if_one_is_stale() {
     for design in [Design::CompareAndSet, Design::BlindWrite] {
         let mut warnings = Vec::new();

@@ -216,6 +216,7 @@ fn whatever_is_ignored_is_listed() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn one_surplus_is_found_among_thousands_of_generated_records() {
     let table = |seed: usize, count: usize| {
         let line = |index: usize| format!("session token-{}", (index * 7_919 + seed) % 1_000_003);
