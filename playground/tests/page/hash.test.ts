@@ -2,24 +2,19 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { chmodSync, copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { chmodSync, copyFileSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, join, resolve } from "node:path";
+import { basename, join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import type { Page } from "playwright-core";
 import { encode } from "../../src/page/link.ts";
+import { NATIVE, REPOSITORY } from "../built.ts";
 import { BUNDLED, commandFor } from "../bundled.ts";
 import { BROWSERS, type BrowserName, missing, run, Site, setCommands } from "./site.ts";
 
-const repository = resolve(import.meta.dirname, "../../..");
-const projects = join(repository, "crates/glomers/projects/javascript");
-const candidates = [
-  process.env.GLOMERS ?? "",
-  ...["release", "debug"].map((kind) => join(repository, "target", kind, "glomers")),
-];
-const native = candidates.find((path) => path !== "" && existsSync(path));
+const projects = join(REPOSITORY, "crates/glomers/projects/javascript");
 // A build without the feature `nodes` has none.
-const hasNodes = native !== undefined && spawnSync(native, ["node", "--help"]).status === 0;
+const hasNodes = NATIVE !== undefined && spawnSync(NATIVE, ["node", "--help"]).status === 0;
 
 const hashesIn = (text: string): string[] =>
   [...text.matchAll(/trace hash ([0-9a-f]{16})/g)].map(([, hash]) => hash ?? "");
@@ -36,7 +31,7 @@ const PROGRAMS: [path: string, words: string][] = [
 ];
 
 for (const browser of BROWSERS) {
-  const skip = missing(browser) || (!native && "there is no native glomers");
+  const skip = missing(browser) || (!NATIVE && "there is no native glomers");
   describe(browser, { skip }, () => compareIn(browser));
 }
 
@@ -65,7 +60,7 @@ function compareIn(browser: BrowserName): void {
           await run(page);
           output = await printed(page);
         });
-        const again = spawnSync(native ?? "", [...commands.split(" "), "--virtual"], {
+        const again = spawnSync(NATIVE ?? "", [...commands.split(" "), "--virtual"], {
           cwd: directory,
           encoding: "utf8",
         });
@@ -82,7 +77,7 @@ function compareIn(browser: BrowserName): void {
     const cwd = mkdtempSync(join(tmpdir(), "glomers-hash-"));
     try {
       const expected = BUNDLED.map((node) => {
-        const { stdout } = spawnSync(native ?? "", commandFor(node, native ?? ""), { cwd, encoding: "utf8" });
+        const { stdout } = spawnSync(NATIVE ?? "", commandFor(node, NATIVE ?? ""), { cwd, encoding: "utf8" });
         return [node, hashesIn(stdout)];
       });
       await site.visit(async (page) => {

@@ -6,11 +6,10 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { delimiter, join, resolve } from "node:path";
 import { type Browser, type BrowserContext, chromium, firefox, type Locator, type Page } from "playwright-core";
+import { TARGET } from "../built.ts";
 
 /** Where the site is. */
-export const DIRECTORY = resolve(
-  process.env.GLOMERS_PLAYGROUND ?? join(import.meta.dirname, "../../../target/playground"),
-);
+export const DIRECTORY = resolve(process.env.GLOMERS_PLAYGROUND ?? join(TARGET, "playground"));
 const TYPES: Record<string, string> = {
   html: "text/html",
   js: "text/javascript",

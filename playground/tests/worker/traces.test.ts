@@ -5,28 +5,22 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { after, test } from "node:test";
 import type { Files } from "../../src/contract.ts";
 import type { Interpreter } from "../../src/worker/program.ts";
 import { PYTHON_ENVIRONMENT } from "../../src/worker/python/interpreter.ts";
 import { Workbench } from "../../src/worker/workbench.ts";
+import { MODULE, NATIVE, REPOSITORY } from "../built.ts";
 import { BUNDLED, commandFor } from "../bundled.ts";
 import { interpreterOn, pythonOn } from "./support.ts";
 
-const repository = resolve(import.meta.dirname, "../../..");
-const built = (name: string, paths: string[]): string | undefined =>
-  [process.env[name] ?? "", ...paths.map((path) => join(repository, "target", path))].find(
-    (path) => path !== "" && existsSync(path),
-  );
-const native = built("GLOMERS", ["release/glomers", "debug/glomers"]);
-const module = built("GLOMERS_WASM", ["wasm32-wasip1/page/glomers.wasm"]);
-const skip = native && module ? false : "this needs a native glomers and glomers.wasm";
+const skip = NATIVE && MODULE ? false : "this needs a native glomers and glomers.wasm";
 
-const PROJECTS = join(repository, "crates/glomers/projects/javascript");
-const PYTHON = join(repository, "crates/glomers/projects/python");
+const PROJECTS = join(REPOSITORY, "crates/glomers/projects/javascript");
+const PYTHON = join(REPOSITORY, "crates/glomers/projects/python");
 const PROGRAMS = join(import.meta.dirname, "programs");
 
 /** The files of a directory that programs consist of. */
@@ -82,13 +76,13 @@ for (const [directory, program, words] of RUNS) {
     for (const [name, text] of Object.entries(files)) writeFileSync(join(scratch, name), text);
     chmodSync(join(scratch, program), 0o755);
     const command = ["test", "--virtual", "--bin", `./${program}`, "--seed", "11", ...words.split(" ")];
-    const expected = spawnSync(native ?? "", command, {
+    const expected = spawnSync(NATIVE ?? "", command, {
       cwd: scratch,
       encoding: "utf8",
       env: { ...process.env, ...PYTHON_ENVIRONMENT },
     });
 
-    workbench ??= new Workbench(new WebAssembly.Module(readFileSync(module ?? "")));
+    workbench ??= new Workbench(new WebAssembly.Module(readFileSync(MODULE ?? "")));
     workbench.replaceProject(files);
     let printed = "";
     const status = await workbench.run(command, [await interpreterOf(program)], (_, text) => {
@@ -103,7 +97,7 @@ test("progress counts the runs of a sweep, and their virtual time", { skip }, as
   // Progress is throttled by real time, so let that pass quickly.
   let calls = 0;
   context.mock.method(performance, "now", () => ++calls * 1000);
-  workbench ??= new Workbench(new WebAssembly.Module(readFileSync(module ?? "")));
+  workbench ??= new Workbench(new WebAssembly.Module(readFileSync(MODULE ?? "")));
   workbench.replaceProject(filesOf(PROJECTS));
   const command = "sweep --seeds 0..3 -w echo --bin ./echo.js --node-count 2 --time-limit 4 --rate 20";
   const latest = new Map<number, number>();
@@ -121,13 +115,13 @@ test("progress counts the runs of a sweep, and their virtual time", { skip }, as
 });
 
 // A build without the feature `nodes` has none.
-const hasNodes = !skip && spawnSync(native ?? "", ["node", "--help"]).status === 0;
+const hasNodes = !skip && spawnSync(NATIVE ?? "", ["node", "--help"]).status === 0;
 
 for (const node of BUNDLED) {
   test(`the same trace as natively: the bundled node ${node}`, { skip: skip || !hasNodes }, async () => {
     const cwd = mkdtempSync(join(all, "run-"));
-    const expected = spawnSync(native ?? "", commandFor(node, native ?? ""), { cwd, encoding: "utf8" });
-    workbench ??= new Workbench(new WebAssembly.Module(readFileSync(module ?? "")));
+    const expected = spawnSync(NATIVE ?? "", commandFor(node, NATIVE ?? ""), { cwd, encoding: "utf8" });
+    workbench ??= new Workbench(new WebAssembly.Module(readFileSync(MODULE ?? "")));
     let printed = "";
     const status = await workbench.run(commandFor(node, "/bin/glomers"), [], (_, text) => {
       printed += text;
