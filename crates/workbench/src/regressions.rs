@@ -16,6 +16,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
+use glomers_check::internal::CompactSort;
 use glomers_check::{Finding, FindingKind, Operation, Validity};
 use glomers_protocol::ErrorCode;
 use glomers_world::Latency;
@@ -387,7 +388,7 @@ pub(crate) fn kept_failure(run: &Conclusion) -> Option<Failure> {
 /// its case, and its message. They are untrusted text.
 pub(crate) fn finding_titles(run: &Conclusion) -> Vec<String> {
     let mut results = Vec::from_iter(counted_results(run));
-    results.sort_by_key(|result| result.reason.verdict());
+    results.compact_sort_by_key(|result| result.reason.verdict());
 
     let effects = results.iter().filter_map(|result| result.effect());
     let mut titles = Vec::from_iter(effects.map(Effect::headline));

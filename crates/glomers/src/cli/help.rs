@@ -7,6 +7,7 @@ use std::fmt::Write;
 
 use clap::builder::StyledStr;
 use clap::{Arg, Command};
+use glomers_check::internal::CompactSort;
 use glomers_workbench::run::registry;
 
 use crate::report::serve::has_playground;
@@ -159,7 +160,7 @@ fn other_commands(root: &Command, described: &str) -> String {
 pub(super) fn commands(root: &Command) -> Vec<&Command> {
     let order = Vec::from_iter(GROUPS.iter().flat_map(|(_, names)| names.split(' ')));
     let mut commands = Vec::from_iter(root.get_subcommands().filter(|it| !it.is_hide_set()));
-    commands.sort_by_key(|command| {
+    commands.compact_sort_by_key(|command| {
         order.iter().position(|name| *name == command.get_name()).unwrap_or(order.len())
     });
     commands

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use glomers_check::internal::CompactSort;
 use glomers_check::{Name, Operation, OperationKind, Process};
 use glomers_node::Time;
 use glomers_protocol::NodeId;
@@ -117,7 +118,7 @@ impl Activity {
         };
         let mut operations: Vec<OpenOperation> =
             self.open.iter().enumerate().filter_map(operation).collect();
-        operations.sort_by_key(|operation| operation.index);
+        operations.compact_sort_by_key(|operation| operation.index);
         Status {
             progress,
             nodes: self.members().iter().map(|node| (node.clone(), state(node))).collect(),

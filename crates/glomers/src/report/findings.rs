@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use glomers_check::Validity;
+use glomers_check::internal::CompactSort;
 use glomers_workbench::internal::CaseRow;
 
 use crate::store::related::{FailedSeed, Group, Sweep};
@@ -41,7 +42,7 @@ pub(crate) fn of(sweep: &Sweep) -> Vec<Finding<'_>> {
     let rows = (1..).zip(&sweep.cases.rows);
     let rows = rows.filter_map(|(number, row)| Finding::of_row(number, row, sweep));
     let mut all = Vec::from_iter(rows.chain(groups));
-    all.sort_by_key(|finding| Reverse(finding.validity));
+    all.compact_sort_by_key(|finding| Reverse(finding.validity));
 
     let mut unlisted = BTreeMap::from_iter(details(sweep).map(|it| (it.seed, it)));
     for finding in &mut all {

@@ -22,6 +22,7 @@ mod trail;
 use std::path::Path;
 
 use askama::Template;
+use glomers_check::internal::CompactSort;
 use glomers_check::{Finding, RemarkKind, Text};
 use glomers_workbench::internal::has_single_fault;
 use glomers_workbench::plan::Plan;
@@ -364,7 +365,7 @@ fn files_in(folder: &str, relative: &str, directory: &Path) -> Vec<(String, Stri
         })
         .collect();
     // Shorter names first, so that n2 comes before n10.
-    files.sort_by_key(|(name, _)| (name.len(), name.clone()));
+    files.compact_sort_by_key(|(name, _)| (name.len(), name.clone()));
     let address = |name: &str| encoded(&join(relative, &format!("{folder}/{name}")));
     files.into_iter().map(|(name, bytes)| (address(&name), name, bytes)).collect()
 }

@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::{fmt, io};
 
+use glomers_check::internal::CompactSort;
 use glomers_check::{Finding, Mode, Operation, OperationKind, Process, RemarkKind, Text, Value};
 use glomers_protocol::text;
 use glomers_workbench::diagnosis;
@@ -139,7 +140,7 @@ pub(crate) fn calls(journal: &Passes<'_>, finding: &Finding) -> Vec<Call> {
         begin,
         end: None,
     }));
-    calls.sort_by_key(|call| call.begin.index);
+    calls.compact_sort_by_key(|call| call.begin.index);
     calls.truncate(MAX_CALLS);
     calls
 }

@@ -19,6 +19,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use glomers_check::Mode;
+use glomers_check::internal::CompactSort;
 use glomers_workbench::internal::{Campaign, Grid, Limits, Roster, Subject, UnfinishedSeed};
 use glomers_workbench::plan::Plan;
 use glomers_workbench::search::sweep::{GENERATION, Results, SeedResult};
@@ -319,7 +320,7 @@ impl Collected {
     /// The seeds of the sweeps for which there is no result.
     pub(crate) fn missing(&self) -> Vec<Range<u64>> {
         let mut seeds = self.seeds.clone();
-        seeds.sort_by_key(|range| (range.start, range.end));
+        seeds.compact_sort_by_key(|range| (range.start, range.end));
         let mut next = 0;
         let mut missing = Vec::new();
         for range in seeds {

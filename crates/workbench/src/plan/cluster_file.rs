@@ -160,7 +160,14 @@ impl ClusterFile {
         self.path.parent().unwrap_or(&self.path)
     }
 
+    #[inline]
     pub(crate) fn parse(&self) -> Result<Definition, Mistake> {
+        // Everything that runs a cluster needs its definition. Once this is inlined, the compiler
+        // removes that code from the playground's download.
+        if cfg!(target_family = "wasm") {
+            let problem = "a web page has no sockets, so run a cluster file in a terminal";
+            return Err(Mistake::new(&self.text, 0..0, problem));
+        }
         parse::definition(&self.text, &self.expansion)
     }
 }

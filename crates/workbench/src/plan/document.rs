@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use glomers_check::internal::CompactSort;
 use toml::Spanned;
 use toml::de::{DeString, DeTable, DeValue};
 
@@ -48,7 +49,7 @@ impl Mistake {
 /// The entries of a table in the order of the file, so that mistakes are reported in that order.
 pub fn entries<'a>(table: &'a DeTable<'a>) -> Vec<(&'a Key<'a>, &'a Item<'a>)> {
     let mut entries: Vec<(&Key<'a>, &Item<'a>)> = table.iter().collect();
-    entries.sort_by_key(|(key, _)| key.span().start);
+    entries.compact_sort_by_key(|(key, _)| key.span().start);
     entries
 }
 

@@ -1,5 +1,6 @@
 //! The one function that turns facts into a verdict, for every command.
 
+use glomers_check::internal::CompactSort;
 use glomers_check::{Finding, FindingKind, Validity};
 
 use super::facts::{Check, End, Facts, Part, Policy, Progress, Starvation};
@@ -54,7 +55,7 @@ pub fn decide(facts: &Facts) -> Outcome {
     let restarts = restarts::check(facts);
     outcome.errors.extend(restarts.first().map(|it| (it.part, it.findings[0].sentence.clone())));
     let mut checks: Vec<&Check> = facts.checks.iter().chain(&restarts).collect();
-    checks.sort_by_key(|check| rank(check.part, facts));
+    checks.compact_sort_by_key(|check| rank(check.part, facts));
 
     let mut limits = ModelLimits::new(facts);
     let weighed = checks.into_iter().filter_map(|check| weigh(check, facts));

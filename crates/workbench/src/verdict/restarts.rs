@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use glomers_check::internal::CompactSort;
 use glomers_check::{Finding, FindingKind, Validity};
 use glomers_protocol::NodeId;
 use glomers_protocol::internal::node_or_host;
@@ -77,7 +78,7 @@ fn crash_loop(exits: &[&Restart], facts: &Facts) -> Option<Check> {
     if !had_time || !failures.iter().all(|exit| exit.is_failure()) {
         return None;
     }
-    failures.sort_by_key(|exit| exit.uptime());
+    failures.compact_sort_by_key(|exit| exit.uptime());
     // The last process has stayed up if it has outlived the typical one, in a loop by far.
     let needed = failures[failures.len() / 2].uptime().saturating_mul(if is_loop { 2 } else { 1 });
     if account.ended.saturating_sub(last.exited).saturating_sub(last.delay) > needed {

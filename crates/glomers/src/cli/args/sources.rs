@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command, FromArgMatches};
+use glomers_check::internal::CompactSort;
 use glomers_workbench::plan::Date;
 
 use super::store::{DEFAULT_STORE, LimitArguments};
@@ -102,7 +103,7 @@ impl Sources {
                 || argument.is_last_set() && argv.iter().any(|word| word == "--")
         };
         let mut typed: Vec<&Arg> = command.get_arguments().filter(is_typed).collect();
-        typed.sort_by_key(|argument| matches.index_of(&id(argument)));
+        typed.compact_sort_by_key(|argument| matches.index_of(&id(argument)));
         let entry = |argument: &Arg| {
             let values = matches.get_raw(&id(argument)).into_iter().flatten();
             let values: Vec<_> = values.map(|value| value.to_string_lossy()).collect();

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use glomers_check::internal::CompactSort;
 use glomers_workbench::search::inevitable::{Inevitability, Point};
 
 use crate::store::run_directory::{files, reading};
@@ -57,7 +58,7 @@ impl InevitabilityView {
         // The beginning comes first, and a fault comes before a moment with the same time.
         let mut moments: Vec<(u64, Moment)> =
             points.next().into_iter().chain(faults).chain(points).collect();
-        moments.sort_by_key(|(time_ns, _)| *time_ns);
+        moments.compact_sort_by_key(|(time_ns, _)| *time_ns);
         Some(Self {
             sentence: found.sentence(),
             tries,

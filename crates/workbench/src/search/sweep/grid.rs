@@ -1,6 +1,7 @@
 //! The planned runs of a sweep as tables, with the result of each.
 
 use glomers_check::Validity;
+use glomers_check::internal::CompactSort;
 use serde::{Deserialize, Serialize};
 
 use super::SeedResult;
@@ -57,8 +58,8 @@ pub(super) fn of<'a>(trials: impl Iterator<Item = &'a Trial>) -> Vec<Grid> {
             (_, None) => overlaps.set("the test".to_owned(), action.to_string(), cell),
         }
     }
-    points.rows.sort_by_key(|(name, _)| name.rsplit_once(": ").map(|it| it.0.to_owned()));
-    outages.rows.sort_by(|one, other| one.0.cmp(&other.0));
+    points.rows.compact_sort_by_key(|(name, _)| name.rsplit_once(": ").map(|it| it.0.to_owned()));
+    outages.rows.compact_sort_by_key(|(name, _)| name.clone());
     grids.into_iter().filter(|grid| !grid.rows.is_empty()).collect()
 }
 

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use glomers_check::internal::CompactSort;
 use glomers_check::{Finding, FindingKind, Name, Operation};
 use glomers_protocol::NodeId;
 use glomers_protocol::internal::node_or_host;
@@ -143,7 +144,7 @@ impl<'a> Lapse<'a> {
     ) -> Option<Self> {
         let last_served_ns = outcomes.clone().filter_map(|it| it.last_served_ns).max()?;
         let mut failures = Vec::from_iter(outcomes.flat_map(|it| it.failures.iter().copied()));
-        failures.sort_by_key(|failure| failure.index);
+        failures.compact_sort_by_key(|failure| failure.index);
         let is_lapse = last_served_ns < healed_ns && !failures.is_empty();
         is_lapse.then_some(Self { function, node, last_served_ns, healed_ns, failures })
     }

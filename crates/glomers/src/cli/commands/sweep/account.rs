@@ -1,5 +1,6 @@
 //! One finding of a service in the terminal: what is wrong, how it happened, and what to change.
 
+use glomers_check::internal::CompactSort;
 use glomers_protocol::text::escape;
 use glomers_workbench::internal::CaseRow;
 
@@ -112,7 +113,7 @@ fn fitting(facts: &[Part], mut lines: usize) -> Vec<Part> {
         rank.filter(|_| is_first).unwrap_or(IMPORTANT_FACTS.len())
     };
     let mut indices = Vec::from_iter(0..facts.len());
-    indices.sort_by_key(|&index| rank(index));
+    indices.compact_sort_by_key(|&index| rank(index));
 
     let mut chosen = Vec::new();
     for index in indices {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use glomers_check::internal::CompactSort;
 use glomers_check::{Validity, Value};
 use glomers_protocol::text::{count, escape, list};
 use glomers_workbench::diagnosis::trail::Step;
@@ -287,7 +288,9 @@ impl<'a> Summary<'a> {
             self.failures.iter().map(|it| runs.remove(&it.group.seeds[0])).collect();
         let mut runs = Vec::from_iter(runs);
         let rows = &self.cases.rows;
-        runs.sort_by_key(|(seed, _)| rows.iter().position(|it| it.seeds[0] == *seed).map(Reverse));
+        runs.compact_sort_by_key(|(seed, _)| {
+            rows.iter().position(|it| it.seeds[0] == *seed).map(Reverse)
+        });
         let mut lines = BTreeMap::new();
         for (seed, run) in runs {
             let Some(report) = store(run)? else { continue };
@@ -434,9 +437,14 @@ impl<'a> Summary<'a> {
 
     /// Writes the page, if there is a directory for it, and returns its path for the user's shell.
     pub(crate) fn write_page(&self) -> Option<String> {
+        // The playground can open only the pages of runs.
+        if cfg!(target_family = "wasm") {
+            return None;
+        }
+
         let first_failure = self.failures.iter().find_map(|it| it.directory.as_ref());
         let mut stored = Vec::from_iter(self.stored.iter().map(|run| run.directory.clone()));
-        stored.sort_by_key(|directory| Some(directory) != first_failure);
+        stored.compact_sort_by_key(|directory| Some(directory) != first_failure);
         let store = self.store.as_deref().filter(|_| first_failure.is_none());
         let page = relations::link_sweep(self.outcome(), &stored, store).unwrap_or_else(|error| {
             output::note(&format!("warning: can't write the sweep's page: {error}"));

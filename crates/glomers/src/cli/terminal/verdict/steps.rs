@@ -1,5 +1,6 @@
 //! The key steps of a trail as lines for one screen, with their source code.
 
+use glomers_check::internal::CompactSort;
 use glomers_protocol::text;
 use glomers_workbench::diagnosis::trail::{Step, Trail};
 use glomers_workbench::internal::{is_central, source_lines};
@@ -24,7 +25,7 @@ pub(super) fn versions(trail: &Trail, limit: usize) -> Vec<Vec<Line>> {
     // The line of a request is the one to change, so that of an assertion is omitted first.
     let mut located = steps.clone();
     located.retain(|step| is_central(step) && !source_lines(step).is_empty());
-    located.sort_by_key(|step| step.is_witness());
+    located.compact_sort_by_key(|step| step.is_witness());
 
     let mut versions = vec![lines(trail, &steps, &steps, usize::MAX)];
     versions.push(lines(trail, &steps, &located, usize::MAX));
