@@ -21,6 +21,12 @@ fn plant(sandbox: &Sandbox, challenge: &str, file: &str, right: &str, wrong: &st
 }
 
 #[test]
+fn a_bundled_node_passes_a_search_that_has_stalls() {
+    let ended = Sandbox::new().glomers("challenge 3a --virtual --seed 1");
+    ended.expect_code(0).expect_said(&["overlapping requests", "challenge 3a passed."]);
+}
+
+#[test]
 #[ignore = "needs Python"]
 fn a_mistake_that_passes_the_official_test_fails_the_challenge() {
     if !can_try("python3", "--version") {

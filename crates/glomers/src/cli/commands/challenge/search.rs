@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use glomers_workbench::executor::ExecuteError;
 use glomers_workbench::internal::{Backlog, has_thread_switches};
 use glomers_workbench::search::sweep::{SeedResult, Verdict};
+use glomers_world::HAS_SUPERVISOR;
 use serde::{Deserialize, Serialize};
 
 use super::budget::{Budget, END_OF_SEARCH, allowance};
@@ -71,21 +72,22 @@ struct Progress {
     is_abandoned: bool,
     /// Whether the stage gets only the budget that the others leave.
     is_deferred: bool,
-    /// Whether the stage stalls threads, and only one thread ran in its first seed.
+    /// Whether the stage stalls threads, and the node has none to stall: by its kind, or because
+    /// only one thread ran in the first seed.
     lacks_threads: bool,
 }
 
 impl<'a> Search<'a> {
     pub(super) fn new(stages: &'a [Stage], budget: Budget) -> Self {
-        let stages = stages.iter().map(|stage| (stage, Progress::default())).collect();
+        let stages = stages.iter().map(|stage| (stage, Progress::new(stage))).collect();
         Self { stages, summary: Summary::default(), budget }
     }
 
     /// Runs a seed out of turn, if the search has it. That changes neither the summary nor, if it
     /// passes, the budget, so the result does not depend on earlier commands.
     pub(super) fn run_seed(&mut self, stage: usize, seed: u64) -> Result<(), Stop> {
-        let Some((stage, _)) = self.stages.get(stage) else { return Ok(()) };
-        if !stage.sweep.seeds.contains(&seed) {
+        let Some((stage, progress)) = self.stages.get(stage) else { return Ok(()) };
+        if progress.lacks_threads || !stage.sweep.seeds.contains(&seed) {
             return Ok(());
         }
 
@@ -152,6 +154,13 @@ impl<'a> Search<'a> {
 }
 
 impl Progress {
+    fn new(stage: &Stage) -> Self {
+        // Neither a bundled node nor a program in the playground is a process that can be stalled.
+        let can_stall = HAS_SUPERVISOR && !stage.settings.program.is_bundled;
+        let lacks_threads = stage.sweep.kind == SweepKind::Stalls && !can_stall;
+        Self { lacks_threads, ..Self::default() }
+    }
+
     /// What the remaining seeds will cost. `None` before the first one.
     fn need(self, stage: &Stage) -> Option<f64> {
         if self.is_abandoned || self.is_deferred || self.lacks_threads {
