@@ -43,6 +43,8 @@ mod release_c4487d78;
 mod release_76cc6d45;
 #[rustfmt::skip]
 mod release_f7270e32;
+#[rustfmt::skip]
+mod release_60884b37;
 
 /// c4487d78 had the crate `glomers-views`, which it declared internal. Only what `glomers` exported
 /// of it is recorded.
