@@ -2,6 +2,7 @@
 
 pub mod call_log;
 pub mod data_files;
+pub mod exec_filter;
 pub mod folders;
 #[cfg(unix)]
 pub mod fork_lock;
@@ -13,6 +14,7 @@ pub mod plain_path;
 pub mod stalls;
 pub mod used_files;
 
+use self::exec_filter::ExecFilter;
 use crate::Program;
 
 /// Turns on the refinements that would change the course of an older recording:
@@ -32,6 +34,12 @@ pub fn refined(mut program: Program) -> Program {
 #[must_use]
 pub fn with_call_log(program: Program) -> Program {
     Program { logs_calls: true, ..program }
+}
+
+/// Sets the filter for the programs that its processes execute.
+#[must_use]
+pub fn with_exec_filter(program: Program, exec_filter: Option<ExecFilter>) -> Program {
+    Program { exec_filter, ..program }
 }
 
 /// Makes the supervisor interrupt a program at random moments, to test that this changes nothing.

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
+use crate::internal::exec_filter::ExecFilter;
 use crate::internal::host::Features;
 use crate::internal::stalls::Stalling;
 use crate::machine::Machine;
@@ -42,6 +43,7 @@ pub struct Program {
     pub(crate) stalling: Stalling,
     pub(crate) is_launcher: bool,
     pub(crate) logs_calls: bool,
+    pub(crate) exec_filter: Option<ExecFilter>,
     pub(crate) has_random_nudges: bool,
     /// See [`refined`](crate::internal::refined).
     pub(crate) is_refined: bool,
@@ -78,6 +80,7 @@ impl Program {
             stalling: Stalling::Nowhere,
             is_launcher: false,
             logs_calls: false,
+            exec_filter: None,
             has_random_nudges: false,
             is_refined: false,
             features: Features::default(),

@@ -6,7 +6,7 @@ pub use glomers_lockstep::internal::call_log::LoggedCall;
 pub use glomers_lockstep::internal::frames::{Frame, keep_shared_callers};
 pub use glomers_lockstep::internal::host::Miss;
 pub use glomers_lockstep::internal::{
-    data_files, folders, neighbors, plain_path, stalls, used_files,
+    data_files, exec_filter, folders, neighbors, plain_path, stalls, used_files,
 };
 use glomers_lockstep::{Process, Program, StartError};
 

@@ -8,11 +8,12 @@ use std::time::Duration;
 use std::{env, io, mem};
 
 use glomers_lockstep::internal::call_log::LogsCalls;
+use glomers_lockstep::internal::exec_filter::ExecFilter;
 use glomers_lockstep::internal::folders::{Checkout, Folders};
 use glomers_lockstep::internal::host::{Features, Hosting};
 use glomers_lockstep::internal::neighbors::Neighbors;
 use glomers_lockstep::internal::stalls::Stalling;
-use glomers_lockstep::internal::{refined, with_call_log};
+use glomers_lockstep::internal::{refined, with_call_log, with_exec_filter};
 use glomers_lockstep::net::Network;
 use glomers_lockstep::{Activity, Impact, Notice, Output, Process, Program, StartError, StepError};
 use glomers_node::sans_io::Report;
@@ -116,6 +117,8 @@ pub struct Surroundings {
     pub keeps_seed_of_test: bool,
     /// Where their system calls are logged, if anywhere.
     pub call_log: Option<CallLog>,
+    /// Decides about the programs that they execute.
+    pub exec_filter: Option<ExecFilter>,
     /// The project, if its files have virtual times.
     pub checkout: Option<Checkout>,
 }
@@ -236,6 +239,7 @@ pub(crate) fn start_in_lockstep(
     let program = features.apply_to(program);
     let program = if is_refined { refined(program) } else { program };
     let program = if call_log.is_some() { with_call_log(program) } else { program };
+    let program = with_exec_filter(program, launch.surroundings.exec_filter.clone());
     let process = Process::start(&program).map_err(|source| match source {
         StartError::Exec { error, .. } => explain(node, &path, &spec.directory, error),
         source => SpawnError::Lockstep { node: node.clone(), source: Box::new(source) },

@@ -12,6 +12,8 @@ use nix::libc;
 use rustix::fs::{Access, access};
 
 use super::lookup::{self, PathArgument};
+use crate::internal::exec_filter::{Disposition, Exec};
+use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::{Result, errno_of};
 use crate::linux::loader::java;
 use crate::linux::models::machine::outside::is_cache;
@@ -23,6 +25,8 @@ use crate::linux::state::tree::Tree;
 /// The kernel reads this much of a script's first line, and follows this many such lines.
 const LINE_BYTES: u64 = 256;
 const MAX_INTERPRETERS: usize = 5;
+/// Linux accepts 32 pages in one argument or variable, and a page has at most 64 KiB.
+const MAX_STRING_BYTES: usize = 32 << 16;
 
 pub(super) fn exec(tree: &mut Tree, request: &mut Request, argument: PathArgument) -> Outcome {
     go_event_loop::leave(tree, request);
@@ -31,6 +35,14 @@ pub(super) fn exec(tree: &mut Tree, request: &mut Request, argument: PathArgumen
     else {
         return Ok(Action::Exec);
     };
+    if let Some(filter) = tree.program.exec_filter.clone()
+        && as_path(&program.real).is_file()
+        && filter.decide(describe(tree, request, argument, index)?) == Disposition::Skip
+    {
+        request.replace(Sysno::exit_group, &[0]);
+        return Ok(Action::ExitProcess);
+    }
+
     let machine = tree.private_machine();
     let is_built = machine.paths.is_own(&program.real) || is_cache(&program.visible);
     if is_built && as_path(&program.real).is_file() {
@@ -63,6 +75,29 @@ pub(super) fn exec(tree: &mut Tree, request: &mut Request, argument: PathArgumen
     Ok(Action::Exec)
 }
 
+/// `index` is the position of the path in the call, which its two lists follow.
+fn describe(
+    tree: &mut Tree,
+    request: &Request,
+    argument: PathArgument,
+    index: usize,
+) -> Result<Exec> {
+    let strings = |index| -> Result<Vec<String>> {
+        let read = |address| request.memory.string(address, MAX_STRING_BYTES);
+        let list = pointers(request, index)?.into_iter().map(read);
+        list.map(|bytes| Ok(String::from_utf8_lossy(&bytes?).into_owned())).collect()
+    };
+    let variables = strings(index + 2)?;
+    let variables = variables.iter().filter_map(|variable| variable.split_once('='));
+    let directory = lookup::resolve(tree, request, libc::AT_FDCWD, b".", Intent::Read.into())?;
+    Ok(Exec {
+        program: as_path(&argument.read(request)?).to_owned(),
+        arguments: strings(index + 1)?.into_iter().skip(1).collect(),
+        variables: variables.map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
+        directory: directory.map(|it| as_path(&it.visible).to_owned()).unwrap_or_default(),
+    })
+}
+
 /// The interpreter of an executable script, followed by its option if it has one.
 fn interpreter_of(program: &Resolved) -> Option<Vec<Vec<u8>>> {
     let (path, mut start) = (as_path(&program.real), Vec::new());
@@ -81,19 +116,21 @@ fn interpreter_of(program: &Resolved) -> Option<Vec<Vec<u8>>> {
 
 /// `index` is the position of the list of arguments in the call.
 fn replace_first_argument(request: &mut Request, index: usize, words: &[Vec<u8>]) -> Result<()> {
-    let mut pointers = Vec::new();
+    let mut list = Vec::new();
     for word in words {
-        pointers.push(request.borrow(&[&word[..], &[0]].concat())?);
+        list.push(request.borrow(&[&word[..], &[0]].concat())?);
     }
-    let list = request.argument(index);
-    if list != 0 && request.memory.u64(list)? != 0 {
-        for address in (list + 8..).step_by(8) {
-            match request.memory.u64(address)? {
-                0 => break,
-                pointer => pointers.push(pointer),
-            }
-        }
-    }
-    let bytes: Vec<u8> = pointers.into_iter().chain([0]).flat_map(u64::to_ne_bytes).collect();
+    list.extend(pointers(request, index)?.into_iter().skip(1));
+    let bytes: Vec<u8> = list.into_iter().chain([0]).flat_map(u64::to_ne_bytes).collect();
     request.replace_data(index, &bytes)
+}
+
+/// The list of arguments or variables at a position of the call, without its closing null pointer.
+fn pointers(request: &Request, index: usize) -> Result<Vec<u64>> {
+    let list = request.argument(index);
+    if list == 0 {
+        return Ok(Vec::new());
+    }
+    let entries = (list..).step_by(size_of::<u64>()).map(|address| request.memory.u64(address));
+    entries.take_while(|entry| !matches!(entry, Ok(0))).collect()
 }

@@ -169,7 +169,7 @@ fn act(tree: &mut Tree, mut request: Request, outcome: Outcome) -> Handled {
             return Ok(Flow::Stopped);
         }
         Action::Exit => return family::exit_thread(tree, id),
-        Action::ExitProcess => return family::exit_process(tree, id),
+        Action::ExitProcess => return family::exit_process(tree, &request),
         Action::Exec => return family::execute(tree, request),
     }
     Ok(Flow::Runs(id))

@@ -222,10 +222,10 @@ pub(super) fn exit_thread(tree: &mut Tree, id: Id) -> Handled {
 }
 
 /// Handles `exit_group`, which ends a process with all its threads.
-pub(super) fn exit_process(tree: &mut Tree, id: Id) -> Handled {
-    let Thread { tid, process, .. } = *tree.tasks.thread(id);
+pub(super) fn exit_process(tree: &mut Tree, request: &Request) -> Handled {
+    let process = tree.tasks.thread(request.id).process;
     release_mutexes(tree, process);
-    ptrace::resume(tid, Until::Trap)?;
+    request.execute(Until::Trap)?;
     Ok(reap_process(tree, process))
 }
 

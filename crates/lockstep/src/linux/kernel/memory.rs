@@ -88,16 +88,21 @@ impl Memory {
 
     /// A path, without the zero byte at its end.
     pub(crate) fn path(self, address: u64) -> Result<Vec<u8>> {
-        let mut path = Vec::new();
-        while path.len() < libc::PATH_MAX as usize {
+        self.string(address, libc::PATH_MAX as usize)
+    }
+
+    /// A string of C, without the zero byte at its end.
+    pub(crate) fn string(self, address: u64, max_bytes: usize) -> Result<Vec<u8>> {
+        let mut string = Vec::new();
+        while string.len() < max_bytes {
             // The next page may not be mapped.
-            let from = address.wrapping_add(path.len() as u64);
+            let from = address.wrapping_add(string.len() as u64);
             let length = (SMALLEST_PAGE_BYTES - from % SMALLEST_PAGE_BYTES).min(256);
             let chunk = self.vec(from, length as usize)?;
             let end = chunk.iter().position(|&byte| byte == 0);
-            path.extend_from_slice(&chunk[..end.unwrap_or(chunk.len())]);
+            string.extend_from_slice(&chunk[..end.unwrap_or(chunk.len())]);
             if end.is_some() {
-                return Ok(path);
+                return Ok(string);
             }
         }
         Err(Errno::ENAMETOOLONG.into())

@@ -5,14 +5,15 @@
 
 mod migration;
 
-use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
+use std::{fs, io};
 
 use glomers_node::{CrashLoss, Time};
 use glomers_protocol::NodeId;
+use glomers_world::internal::exec_filter::ExecFilter;
 use glomers_world::internal::folders::{Checkout, Folders};
 use glomers_world::internal::surroundings;
 use glomers_world::{
@@ -101,6 +102,24 @@ pub fn prepare_for(
     prepare_with(&times, file, launcher, signal, on_start)
 }
 
+/// Runs the command `migrate` beside new stores, only to show `filter` the programs that it starts.
+/// Returns the obstacles that it has met and the end of its output, each after a line break.
+///
+/// # Errors
+/// If a store can't be prepared or started. The command itself may fail.
+pub fn observe(
+    plan: &Plan,
+    mut file: ClusterFile,
+    launcher: &ProcessSpec,
+    signal: &'static AtomicUsize,
+    filter: ExecFilter,
+) -> Result<String, PrepareError> {
+    let times = Times { date: plan.date, checkout: plan.checkout(&file) };
+    let (shared, _warnings) = create_images(&times, &mut file, launcher, signal, &mut |_| {})?;
+    let world = new_world(&shared, file.machine_model(), &times, signal);
+    migration::observe(&file, world, launcher, signal, filter)
+}
+
 /// The times that the commands see on the clock, and on the project's files.
 struct Times {
     date: Option<Date>,
@@ -114,11 +133,38 @@ fn prepare_with(
     signal: &'static AtomicUsize,
     on_start: &mut dyn FnMut(&str),
 ) -> Result<Vec<String>, PrepareError> {
+    let (shared, warnings) = create_images(times, file, launcher, signal, on_start)?;
+    let definition = file.parse()?;
+    if definition.roles.iter().any(|role| role.tasks.contains_key(MIGRATE)) {
+        on_start(MIGRATE);
+        let world = new_world(&shared, definition.machine, times, signal);
+        let directories = migration::run(file, world, launcher, signal)?;
+        let images = file.images.as_mut().and_then(Arc::get_mut).expect("the migration has ended");
+        for (role, directory) in directories {
+            let updated = images[role].update(&directory, definition.machine);
+            updated.map_err(|it| not_copied("the files that `migrate` created", &it))?;
+        }
+        for (image, volume) in images[definition.roles.len()..].iter_mut().zip(volumes(&shared)) {
+            let updated = image.update(volume, MachineModel::Private);
+            updated.map_err(|it| not_copied("the files of `volumes`", &it))?;
+        }
+    }
+    Ok(warnings)
+}
+
+/// Runs the commands `prepare`. Returns the folders that the hosts share, and the warnings.
+fn create_images(
+    times: &Times,
+    file: &mut ClusterFile,
+    launcher: &ProcessSpec,
+    signal: &'static AtomicUsize,
+    on_start: &mut dyn FnMut(&str),
+) -> Result<(Folders, Vec<String>), PrepareError> {
     let (mut images, mut warnings) = (Vec::new(), Vec::new());
     let definition = file.parse()?;
-    let failed = |what: &str, error| PrepareError::Failed(format!("can't copy {what}: {error}"));
     let shared = folders::of(file, &definition, &launcher.directory, &[], None)?;
-    folders::create_volumes(&shared, &[]).map_err(|it| failed("the files of `volumes`", it))?;
+    folders::create_volumes(&shared, &[])
+        .map_err(|it| not_copied("the files of `volumes`", &it))?;
     for (index, role) in definition.roles.iter().enumerate() {
         let mut launcher = launcher.clone();
         if index > 0 {
@@ -136,30 +182,23 @@ fn prepare_with(
         } else {
             Image::read(&launcher.directory, definition.machine)
         };
-        images.push(image.map_err(|it| failed("the files that `prepare` created", it))?);
+        images.push(image.map_err(|it| not_copied("the files that `prepare` created", &it))?);
     }
-    let volumes = shared.system.iter().flat_map(|system| &system.volumes).map(|(_, real)| real);
-    for real in volumes.clone() {
+    for real in volumes(&shared) {
         let image = Image::read(real, MachineModel::Private);
-        images.push(image.map_err(|it| failed("the files of `volumes`", it))?);
+        images.push(image.map_err(|it| not_copied("the files of `volumes`", &it))?);
     }
     file.images = Some(images.into());
+    Ok((shared, warnings))
+}
 
-    if definition.roles.iter().any(|role| role.tasks.contains_key(MIGRATE)) {
-        on_start(MIGRATE);
-        let world = new_world(&shared, definition.machine, times, signal);
-        let directories = migration::run(file, world, launcher, signal)?;
-        let images = file.images.as_mut().and_then(Arc::get_mut).expect("the migration has ended");
-        for (role, directory) in directories {
-            let updated = images[role].update(&directory, definition.machine);
-            updated.map_err(|it| failed("the files that `migrate` created", it))?;
-        }
-        for (image, volume) in images[definition.roles.len()..].iter_mut().zip(volumes) {
-            let updated = image.update(volume, MachineModel::Private);
-            updated.map_err(|it| failed("the files of `volumes`", it))?;
-        }
-    }
-    Ok(warnings)
+/// The real path of each volume.
+fn volumes(shared: &Folders) -> impl Iterator<Item = &PathBuf> {
+    shared.system.iter().flat_map(|system| &system.volumes).map(|(_, real)| real)
+}
+
+fn not_copied(what: &str, error: &io::Error) -> PrepareError {
+    PrepareError::Failed(format!("can't copy {what}: {error}"))
 }
 
 /// An unprivileged server may be unable to read the project, so it gets numbered copies.

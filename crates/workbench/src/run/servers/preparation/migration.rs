@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use glomers_node::{CrashLoss, Time};
+use glomers_world::internal::exec_filter::ExecFilter;
 use glomers_world::internal::surroundings;
 use glomers_world::{
     Deviation, ExitReport, HostIndex, LoggedError, ProcessSpec, TcpOptions, World,
@@ -11,6 +12,7 @@ use glomers_world::{
 
 use super::{PrepareError, TIMEOUT};
 use crate::plan::ClusterFile;
+use crate::plan::cluster_file::TEST;
 use crate::plan::cluster_file::definition::MIGRATE;
 use crate::plan::span::Span;
 use crate::run::ending::RunError;
@@ -33,26 +35,48 @@ struct Migration<'a> {
 /// Returns the index of each role that has taken part, with the directory that has its files.
 pub(super) fn run(
     file: &ClusterFile,
-    mut world: World,
+    world: World,
     launcher: &ProcessSpec,
     signal: &'static AtomicUsize,
 ) -> Result<Vec<(usize, PathBuf)>, PrepareError> {
-    surroundings(&mut world).features.awaits_java_compiler = true;
-    let nodes = file.nodes().unwrap_or_default();
-    let mut servers = Servers::new(file, &nodes, &mut world).map_err(RunError::from)?;
-    servers.has_deploys = true;
-    servers.enable_tcp(TcpOptions::new(servers.hosts.clone()), true, &mut world);
-    let obstacles = Obstacles::watch(&servers.hosts, &mut world);
-
-    let mut migration =
-        Migration { servers, world, obstacles, launcher, signal, started: Vec::new() };
+    let mut migration = Migration::new(file, world, launcher, signal)?;
     migration.start_stores()?;
     migration.migrate()?;
     migration.stop()?;
     Ok(migration.started.into_iter().map(|(_, role, directory)| (role, directory)).collect())
 }
 
-impl Migration<'_> {
+/// See [`observe`](super::observe).
+pub(super) fn observe(
+    file: &ClusterFile,
+    world: World,
+    launcher: &ProcessSpec,
+    signal: &'static AtomicUsize,
+    filter: ExecFilter,
+) -> Result<String, PrepareError> {
+    let mut migration = Migration::new(file, world, launcher, signal)?;
+    migration.start_stores()?;
+    surroundings(&mut migration.world).exec_filter = Some(filter);
+    migration.execute()?;
+    Ok(migration.describe_end())
+}
+
+impl<'a> Migration<'a> {
+    fn new(
+        file: &ClusterFile,
+        mut world: World,
+        launcher: &'a ProcessSpec,
+        signal: &'static AtomicUsize,
+    ) -> Result<Self, RunError> {
+        surroundings(&mut world).features.awaits_java_compiler = true;
+        let nodes = file.nodes().unwrap_or_default();
+        let mut servers = Servers::new(file, &nodes, &mut world)?;
+        servers.has_deploys = true;
+        servers.enable_tcp(TcpOptions::new(servers.hosts.clone()), true, &mut world);
+        let obstacles = Obstacles::watch(&servers.hosts, &mut world);
+        Ok(Self { servers, world, obstacles, launcher, signal, started: Vec::new() })
+    }
+
     fn start_stores(&mut self) -> Result<(), PrepareError> {
         let mut readiness = Readiness::of_stores(&self.servers);
         loop {
@@ -67,35 +91,43 @@ impl Migration<'_> {
     }
 
     fn migrate(&mut self) -> Result<(), PrepareError> {
-        let index = self.servers.hosts.len() - 1;
-        let host = self.start(index)?;
-        let name = self.servers.hosts[index].clone();
+        if self.execute()? {
+            return Ok(());
+        }
+        // A summary often follows the error itself.
+        let error = LoggedError::last_in(self.log().join("\n").as_bytes());
+        let error = error.map_or(".".to_owned(), |error| format!(": {}", error.summary));
+        let end = self.describe_end();
+        Err(PrepareError::Failed(format!("the command `migrate` failed{error}{end}")))
+    }
+
+    /// Returns whether the command has succeeded.
+    fn execute(&mut self) -> Result<bool, PrepareError> {
+        let host = self.start(self.servers.hosts.len() - 1)?;
         self.servers.start_task(&mut self.world, host, MIGRATE);
 
         // The launcher enforces the test's timeout.
-        let result = loop {
-            match self.servers.task_result(&name, MIGRATE) {
-                Some(result) => break result,
-                None if self.world.is_alive(host) => self.turn_without_exit(Time::MAX)?,
-                None => break Err(self.servers.logs.lines(&name, MIGRATE)),
+        while self.world.is_alive(host) {
+            if let Some(result) = self.servers.task_result(&TEST.into(), MIGRATE) {
+                self.world.kill(host);
+                return Ok(result.is_ok());
             }
-        };
-        let Err(log) = result else {
-            self.world.kill(host);
-            return Ok(());
-        };
+            self.turn_without_exit(Time::MAX)?;
+        }
+        Ok(false)
+    }
 
+    fn log(&self) -> Vec<String> {
+        self.servers.logs.lines(&TEST.into(), MIGRATE)
+    }
+
+    /// The command's obstacles, the end of its output, and the limits that have killed a program.
+    fn describe_end(&mut self) -> String {
         let causes = self.obstacles.explain(&mut self.world);
         let limits =
             self.world.model_limits().iter().filter(|it| it.deviation == Deviation::Killed);
         let notes: String = limits.map(|limit| format!("\n{limit}")).collect();
-        // A summary often follows the error itself.
-        let error = LoggedError::last_in(log.join("\n").as_bytes());
-        let error = error.map_or(".".to_owned(), |error| format!(": {}", error.summary));
-        let log = quote_end(&log);
-        Err(PrepareError::Failed(format!(
-            "the command `migrate` failed{error}{causes}{log}{notes}"
-        )))
+        format!("{causes}{}{notes}", quote_end(&self.log()))
     }
 
     /// After a clean stop, no run has to begin with a recovery.
