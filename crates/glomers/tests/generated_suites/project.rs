@@ -3,14 +3,11 @@
 use std::io::Write;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::{env, fs, mem};
+use std::{fs, mem};
 
 use serde_json::Value;
 
-use crate::support::{Ended, Sandbox, compile, has_virtual_time, workbench_program};
-
-/// The absolute path of another build of `glomers` to test.
-const PROGRAM: &str = "GLOMERS_PROGRAM";
+use crate::support::{Ended, Sandbox, compile, has_virtual_time};
 
 /// The options of a sweep that has only the planned faults at requests and syncs.
 pub(super) const POINTS: &str = "--strategy points";
@@ -218,8 +215,7 @@ impl Project {
     }
 
     fn glomers(&self, line: &str) -> Ended {
-        let program = env::var_os(PROGRAM).unwrap_or_else(|| workbench_program().into());
-        let ended = self.sandbox.run(&mut self.sandbox.workbench(program.as_ref(), line));
+        let ended = self.sandbox.glomers(line);
         let stdout = if line.contains("--format json") { "" } else { &ended.stdout };
         writeln!(&self.transcript, "$ glomers {line}\n{}{stdout}", ended.stderr).expect("writable");
         ended

@@ -35,8 +35,8 @@ pub(crate) fn hostile(misbehavior: &str, options: &str) -> String {
     format!("test -w echo --bin {} {always} {options} -- {misbehavior}", program("hostile"))
 }
 
-/// The `glomers` program. An interrupt ends it even if this process ignores interrupts, as a
-/// shell's background job does.
+/// The `glomers` program, or the build at the absolute path in `GLOMERS_PROGRAM`. An interrupt ends
+/// it even if this process ignores interrupts, as a shell's background job does.
 pub(crate) fn workbench_program() -> &'static Path {
     static HEEDED: OnceLock<()> = OnceLock::new();
     HEEDED.get_or_init(|| {
@@ -50,7 +50,10 @@ pub(crate) fn workbench_program() -> &'static Path {
                 .expect("an interrupt can be caught");
         }
     });
-    Path::new(env!("CARGO_BIN_EXE_glomers"))
+    static PROGRAM: OnceLock<PathBuf> = OnceLock::new();
+    PROGRAM.get_or_init(|| {
+        std::env::var_os("GLOMERS_PROGRAM").map_or(env!("CARGO_BIN_EXE_glomers").into(), Into::into)
+    })
 }
 
 /// Builds more of this workspace, as the tests are built and into the same directory.
