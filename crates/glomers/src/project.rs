@@ -5,11 +5,13 @@
 //! - `script`: their shell scripts as commands; `paths`: finds their programs and files;
 //! - `expansion`: the keys that they add to a cluster file;
 //! - `build`: runs a test's command `build`;
+//! - `git`: what a project has committed, and is therefore no secret;
 //! - `init`: drafts a cluster file from a project's own files;
 //! - `source`: finds the lines of its own code in a stack.
 
 pub(crate) mod build;
 pub(crate) mod expansion;
+pub(crate) mod git;
 pub(crate) mod init;
 mod paths;
 mod runners;

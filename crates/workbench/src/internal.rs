@@ -17,7 +17,6 @@ pub use crate::plan::cluster_file::template::escape_placeholders;
 pub use crate::plan::cluster_file::variables::{
     Variables, interpolate, read_env_file, split_reference,
 };
-pub use crate::plan::cluster_file::words::split_words;
 pub use crate::plan::failure_stack::FailureStack;
 pub use crate::plan::project::{CONFIG_FILE, project_root};
 pub use crate::plan::service::Survey;
@@ -30,10 +29,12 @@ pub use crate::run::account::{Account, CommandTally};
 pub use crate::run::cluster::snapshots::StateLine;
 pub use crate::run::nemeses::script::length::fit_time_limit;
 pub use crate::run::replay::triggers::{has_single_fault, with_triggers};
-pub use crate::run::servers::command::{TERMINATE, is_executable};
+pub use crate::run::servers::command::TERMINATE;
 pub use crate::run::servers::folders::VOLUMES;
-pub use crate::run::servers::inspection::{Build, build, secrets, variable_names};
-pub use crate::run::servers::preparation::prepare_for;
+pub use crate::run::servers::inspection::{
+    Build, build, file_variables, secrets, variable_names, written_secrets,
+};
+pub use crate::run::servers::preparation::{observe, prepare_for};
 pub use crate::search::experiment::run_experiment_with;
 pub use crate::search::judge::{Run, judge_replay, judge_seed};
 pub use crate::search::service::baseline::{ProbeError, baseline};
@@ -64,13 +65,6 @@ pub use crate::verdict::facts::{Check, End, Facts, Part, Policy};
 pub use crate::verdict::failure::failed_test;
 pub use crate::verdict::results::{Entry, render};
 pub use crate::workloads::test_program::{CONTAINER_ADVICE, checker_with_rulings};
-
-/// Whether the text of the plan's cluster file has credentials in a key `env`.
-pub fn has_secrets(plan: &crate::plan::Plan) -> bool {
-    plan.cluster
-        .as_ref()
-        .is_some_and(|file| crate::run::servers::inspection::has_secrets(file, &plan.nodes))
-}
 
 /// The keys that the built-ins of a cluster file supply, as TOML.
 pub fn expansion_mut(file: &mut crate::plan::ClusterFile) -> &mut String {

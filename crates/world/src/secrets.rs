@@ -47,11 +47,16 @@ impl Secrets {
         let is_location = value.starts_with('/') || value.contains("://");
         let named = pairs.chain((!is_location).then_some((name, value)));
         for secret in named.filter(|(name, _)| is_secret(name)).map(|it| it.1).chain(in_url) {
-            // Output is read line by line, and a test may print a value as a string literal.
-            let literal = serde_json::Value::from(secret).to_string();
-            let forms = [secret, &literal[1..literal.len() - 1]];
-            forms.into_iter().chain(secret.lines().map(str::trim)).for_each(|it| self.add(it));
+            self.add_value(secret);
         }
+    }
+
+    /// Adds a value that is known to be secret.
+    pub fn add_value(&mut self, secret: &str) {
+        // Output is read line by line, and a test may print a value as a string literal.
+        let literal = serde_json::Value::from(secret).to_string();
+        let forms = [secret, &literal[1..literal.len() - 1]];
+        forms.into_iter().chain(secret.lines().map(str::trim)).for_each(|it| self.add(it));
     }
 
     fn add(&mut self, secret: &str) {
@@ -72,6 +77,11 @@ impl Secrets {
     /// Whether there are none.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
+    }
+
+    /// Each credential, in each of its forms.
+    pub fn values(&self) -> &[String] {
+        &self.0
     }
 
     /// Overwrites each credential with asterisks.

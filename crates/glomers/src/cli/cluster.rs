@@ -1,5 +1,6 @@
 //! Loads cluster files: reads, expands and checks them, and runs the commands that precede a run.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 use std::sync::atomic::Ordering;
@@ -18,8 +19,8 @@ use super::error::CliError;
 use super::terminal::output;
 use crate::execution::{TestError, virtual_run};
 use crate::platform::{signals, system};
-use crate::project;
 use crate::project::expansion::{Expansion, expand};
+use crate::project::{self, git};
 use crate::store::run_directory::manifest::NodeProgram;
 use crate::text::{docker, shell};
 
@@ -75,7 +76,29 @@ pub(super) fn of_text(
     for warning in warnings.iter().filter(|_| !is_quiet) {
         output::note(&format!("warning: {warning}"));
     }
+    file.private_variables = private_variables(&file);
     Ok(file)
+}
+
+/// The variables of the env files whose values the project's repository does not have.
+fn private_variables(file: &ClusterFile) -> BTreeSet<String> {
+    let nodes = file.nodes().unwrap_or_else(|| vec!["n0".into()]);
+    let variables = internal::file_variables(file, &nodes);
+    let here = file.path.parent().unwrap_or(&file.path);
+    if variables.is_empty() || !git::is_repository(here) {
+        return BTreeSet::new();
+    }
+    let committed = git::committed(here, variables.iter().map(|(_, value)| value.as_str()));
+    let private = variables.iter().filter(|(_, value)| !committed.contains(value.as_str()));
+    private.map(|(name, _)| name.clone()).collect()
+}
+
+/// Whether the keys `env` of a plan's file have a credential that is not committed.
+pub(super) fn has_secrets(plan: &Plan) -> bool {
+    let Some(file) = &plan.cluster else { return false };
+    let secrets = internal::written_secrets(file, &plan.nodes);
+    let values = secrets.values().iter().map(String::as_str);
+    git::committed(file.path.parent().unwrap_or(&file.path), values).len() < secrets.values().len()
 }
 
 /// The file with the accepted failures of a cluster file.
@@ -189,6 +212,7 @@ pub(super) fn of_recording(
     let mut file = ClusterFile::new(path, recorded.text.clone(), arguments.to_vec());
     *expansion_mut(&mut file) = std::mem::take(expansion_mut(&mut recorded.clone()));
     file.accepted.clone_from(&recorded.accepted);
+    file.private_variables = private_variables(&file);
     Ok(file)
 }
 

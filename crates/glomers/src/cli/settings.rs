@@ -7,7 +7,6 @@ use std::sync::Once;
 use clap::Args;
 use glomers_check::Mode;
 use glomers_workbench::executor::Executor;
-use glomers_workbench::internal::has_secrets;
 use glomers_workbench::run::CheckedPlan;
 
 use super::args::plan::PlanArguments;
@@ -15,6 +14,7 @@ use super::args::program::ProgramArguments;
 use super::args::store::StoreArgument;
 use super::args::{ConfigArguments, ModeArgument, Sources};
 use super::cluster;
+use super::cluster::has_secrets;
 use super::error::CliError;
 use super::terminal::output;
 use super::terminal::progress::Terminal;
@@ -38,14 +38,14 @@ impl Settings {
     /// A request to run `plan` under virtual time, with no output.
     pub(super) fn request<'a>(&'a self, plan: &'a CheckedPlan) -> Request<'a> {
         static NOTED: Once = Once::new();
-        if has_secrets(plan) {
-            NOTED.call_once(|| {
+        NOTED.call_once(|| {
+            if has_secrets(plan) {
                 output::note(
                     "note: a stored run needs the cluster file to replay, so its run.json and \
                      shrunk.txt have the credentials in `env`. Share its report.html instead.",
                 );
-            });
-        }
+            }
+        });
         Request { mode: self.mode, ..Request::quiet(plan, &self.program, &self.store, &self.argv) }
     }
 

@@ -3,20 +3,11 @@
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-use glomers_workbench::internal::is_executable;
+use globset::{GlobBuilder, GlobMatcher};
+use ignore::WalkBuilder;
 
-/// Folders with dependencies or the results of builds.
-const SKIPPED_FOLDERS: [&str; 9] = [
-    "node_modules",
-    "target",
-    "vendor",
-    "venv",
-    "dist",
-    "build",
-    "site-packages",
-    "testdata",
-    "__pycache__",
-];
+/// The folders in which package managers keep other people's code. Some projects commit them.
+const DEPENDENCY_FOLDERS: [&str; 3] = ["node_modules", "site-packages", "vendor"];
 const MAX_FILES: usize = 200_000;
 
 /// The folders of the variable `PATH`.
@@ -25,7 +16,7 @@ pub(super) fn search_path() -> Vec<PathBuf> {
 }
 
 pub(super) fn has_program(folder: &Path, name: &str) -> bool {
-    is_executable(&folder.join(name))
+    which::which(folder.join(name)).is_ok()
 }
 
 /// The root of the repository that a project is in, or else the project itself.
@@ -41,19 +32,24 @@ pub(super) fn in_ancestors(project: &Path, directory: &Path, folder: &str) -> Ve
     ancestors.map(|it| it.join(folder)).filter(|it| it.is_dir()).collect()
 }
 
-/// The existing paths that match a pattern, in alphabetical order.
+/// The existing paths that match a [pattern](matcher), in alphabetical order. No wildcard matches a
+/// hidden name.
 pub(super) fn glob(directory: &Path, pattern: &str) -> Vec<PathBuf> {
-    let mut paths = vec![directory.to_owned()];
-    for part in pattern.split('/').filter(|part| !part.is_empty()) {
-        if !part.contains(['*', '?']) {
-            paths.iter_mut().for_each(|path| path.push(part));
-            continue;
-        }
-        paths = paths.iter().flat_map(|path| children(path)).collect();
-        paths.retain(|path| matches(part, &path.file_name().unwrap_or_default().to_string_lossy()));
+    let parts = Vec::from_iter(pattern.split('/').filter(|part| !matches!(*part, "" | ".")));
+    let whole = directory.join(parts.join("/"));
+    if whole.exists() {
+        return vec![whole];
     }
-    paths.retain(|path| path.exists());
-    paths
+
+    let is_plain = |part: &&&str| !part.contains(['*', '?', '[', '{']);
+    let (plain, wild) = parts.split_at(parts.iter().take_while(is_plain).count());
+    let start = directory.join(plain.join("/"));
+    let Some(matcher) = matcher(&wild.join("/")) else { return Vec::new() };
+    let mut walk = WalkBuilder::new(&start);
+    walk.standard_filters(false).hidden(true).follow_links(true).sort_by_file_name(Ord::cmp);
+    walk.min_depth(Some(1)).max_depth((!wild.contains(&"**")).then_some(wild.len()));
+    let paths = walk.build().flatten().map(ignore::DirEntry::into_path);
+    paths.filter(|path| path.strip_prefix(&start).is_ok_and(|it| matcher.is_match(it))).collect()
 }
 
 /// The entries of a folder that are not hidden, in alphabetical order.
@@ -65,39 +61,35 @@ pub(super) fn children(folder: &Path) -> Vec<PathBuf> {
     paths
 }
 
-/// Adds the files below a folder. Links to folders are not followed.
-pub(super) fn walk(folder: &Path, files: &mut Vec<PathBuf>) {
-    for path in children(folder) {
-        if files.len() == MAX_FILES {
-            return;
-        }
-        if !path.is_dir() {
-            files.push(path);
-        } else if !path.is_symlink() && !is_skipped(&path) {
-            walk(&path, files);
-        }
-    }
+/// The project's own files below a folder, in alphabetical order: those that are not hidden, ignored
+/// by Git, or part of a dependency. Links to folders are not followed.
+pub(super) fn own_files(folder: &Path) -> Vec<PathBuf> {
+    let is_in_repository = repository(folder).join(".git").exists();
+    let mut walk = WalkBuilder::new(folder);
+    walk.parents(is_in_repository).require_git(is_in_repository).git_global(false).ignore(false);
+    walk.filter_entry(|entry| !is_foreign(entry.path())).sort_by_file_name(Ord::cmp);
+    let paths = walk.build().flatten().map(ignore::DirEntry::into_path);
+    paths.filter(|path| !path.is_dir()).take(MAX_FILES).collect()
 }
 
-/// Whether a folder has dependencies or the results of builds.
-pub(super) fn is_skipped(folder: &Path) -> bool {
-    SKIPPED_FOLDERS.iter().any(|name| folder.ends_with(name)) || folder.join("pyvenv.cfg").exists()
+/// Whether a folder has dependencies, or declares itself a cache, as Cargo's `target` does.
+pub(super) fn is_foreign(folder: &Path) -> bool {
+    let name = folder.file_name().unwrap_or_default().to_string_lossy();
+    // Go keeps each module in a folder with its version, and conda has no `pyvenv.cfg`.
+    DEPENDENCY_FOLDERS.contains(&&*name)
+        || name.contains("@v")
+        || name.starts_with("python3.")
+        || ["pyvenv.cfg", "CACHEDIR.TAG"].iter().any(|mark| folder.join(mark).exists())
 }
 
-/// Whether a name matches a pattern, in which `*` is any text and `?` any character.
+/// A pattern with the wildcards of a shell, and `**` for any folders. `None` if it is malformed.
+pub(super) fn matcher(pattern: &str) -> Option<GlobMatcher> {
+    Some(GlobBuilder::new(pattern).literal_separator(true).build().ok()?.compile_matcher())
+}
+
+/// Whether a name matches a [pattern](matcher).
 pub(super) fn matches(pattern: &str, name: &str) -> bool {
-    let mut expected = pattern.chars();
-    let mut actual = name.chars();
-    match (expected.next(), actual.next()) {
-        (None, None) => true,
-        (Some('*'), next) => {
-            matches(expected.as_str(), name) || next.is_some() && matches(pattern, actual.as_str())
-        }
-        (Some(one), Some(other)) if one == '?' || one == other => {
-            matches(expected.as_str(), actual.as_str())
-        }
-        _ => false,
-    }
+    matcher(pattern).is_some_and(|matcher| matcher.is_match(name))
 }
 
 /// A path as the cluster file in `root` spells it.

@@ -68,7 +68,8 @@ pub(super) struct Runner {
     pub(super) detection: Detection,
 }
 
-/// How `glomers init` recognizes a runner and its tests. Paths may have wildcards.
+/// How `glomers init` recognizes a runner and its tests. Paths, commands and options may have
+/// wildcards.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Detection {
@@ -76,11 +77,20 @@ pub(super) struct Detection {
     pub(super) signs: Vec<String>,
     pub(super) manifests: Vec<String>,
     pub(super) dependency: Option<String>,
-    /// Its name in a command line, and the options to keep from there. `=` marks one with a value.
-    pub(super) command: String,
-    pub(super) options: Vec<String>,
-    /// Wrappers that a manifest may call instead, each with the option that does the same.
+    /// The command lines that start it. Each has the program, and words among its arguments.
+    pub(super) commands: Vec<String>,
+    /// Further command lines, each with the option that does the same.
     pub(super) loaders: BTreeMap<String, String>,
+    /// The options that are known to work in `args`. `=` marks one with a value, here and below.
+    pub(super) options: Vec<String>,
+    /// The same for those that must follow `--`.
+    pub(super) passed_options: Vec<String>,
+    /// Those that would interfere with the selection of one case.
+    pub(super) selecting_options: Vec<String>,
+    /// Those that Glomers sets itself, or that only change reports and speed.
+    pub(super) needless_options: Vec<String>,
+    /// Whether `--name` means the same as `-name`.
+    pub(super) has_single_dashes: bool,
     /// The ends of the paths of its files, and texts of which each file contains one.
     pub(super) tests: Vec<String>,
     pub(super) cases: Vec<String>,

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use glomers_workbench::internal::split_reference;
 use serde::Deserialize;
 
+use crate::text::shell::quoted;
+
 /// Scripts by the keys that they become. `@ARGS@` in a script is the key `args`.
 #[derive(Debug, Default, Deserialize)]
 pub(super) struct Scripts {
@@ -28,7 +30,7 @@ impl Scripts {
     ) -> impl Iterator<Item = (String, String)> {
         self.by_key.iter().map(move |(key, script)| {
             let script = fill(&format!("{}\n{script}", self.prelude), slots);
-            (key.clone(), format!("sh -ec {} {name}", single_quoted(&script)))
+            (key.clone(), format!("sh -ec {} {name}", quoted(&script)))
         })
     }
 }
@@ -53,21 +55,15 @@ pub(super) fn words(words: &[String]) -> String {
 fn word(mut rest: &str) -> String {
     let mut code = String::new();
     while let Some((before, name, after)) = split_reference(rest) {
-        code += &format!("{}\"${name}\"", single_quoted(before));
+        code += &format!("{}\"${name}\"", quoted(before));
         rest = after;
     }
-    code + &single_quoted(rest)
-}
-
-fn single_quoted(text: &str) -> String {
-    format!("'{}'", text.replace('\'', r"'\''"))
+    code + &quoted(rest)
 }
 
 #[cfg(all(test, unix))]
 mod tests {
     use std::process::Command;
-
-    use glomers_workbench::internal::split_words;
 
     use super::*;
 
@@ -78,7 +74,7 @@ mod tests {
         let slots = [("@ARGS@", words(&arguments.map(str::to_owned)))];
         let (_, line) = scripts.commands("name", &slots).next().unwrap();
 
-        let line = split_words(&line).unwrap();
+        let line = shlex::split(&line).unwrap();
         let output = Command::new(&line[0]).args(&line[1..]).env("WORD", "x  *").output().unwrap();
         let expected = arguments.join("|").replace("${WORD}", "x  *") + "|";
         assert_eq!(String::from_utf8_lossy(&output.stdout), expected);

@@ -21,7 +21,7 @@ const MAX_STATEMENT_CHARS: usize = 200;
 pub(crate) struct Source {
     root: PathBuf,
     secrets: Secrets,
-    /// They are listed only for a frame without a whole path.
+    /// They are listed only if a stack needs them.
     files: OnceCell<Vec<PathBuf>>,
 }
 
@@ -35,7 +35,7 @@ impl Source {
     /// `None` if the frame is that of a library, or if its file or its line does not exist.
     pub(crate) fn line(&self, frame: &Frame) -> Option<SourceLine> {
         let path = system::canonical(&self.path(Path::new(&frame.file))?).ok()?;
-        let file = path.strip_prefix(&self.root).ok().filter(|file| self.is_own(file))?;
+        let file = path.strip_prefix(&self.root).ok().filter(|_| self.files().contains(&path))?;
         let metadata = fs::metadata(&path).ok()?;
         if !metadata.is_file() || metadata.len() > MAX_FILE_BYTES {
             return None;
@@ -53,31 +53,15 @@ impl Source {
         if known.is_absolute() {
             return Some(known.to_owned());
         }
-        let files = self.files.get_or_init(|| {
-            let mut files = Vec::new();
-            paths::walk(&self.root, &mut files);
-            files
-        });
-
         let is_name = |part: &Component<'_>| matches!(part, Component::Normal(_));
         let end = PathBuf::from_iter(known.components().skip_while(|part| !is_name(part)));
-        let mut matching = files.iter().filter(|file| file.ends_with(&end));
+        let mut matching = self.files().iter().filter(|file| file.ends_with(&end));
         let first = matching.next()?;
         matching.next().is_none().then(|| first.clone())
     }
 
-    /// Whether a file is outside the folders of dependencies, tools and builds.
-    fn is_own(&self, file: &Path) -> bool {
-        let is_foreign = |folder: &Path| {
-            let name = folder.file_name().unwrap_or_default().to_string_lossy();
-            // Go keeps each module in a folder with its version, and conda has no `pyvenv.cfg`.
-            name.starts_with('.')
-                || name.contains("@v")
-                || name.starts_with("python3.")
-                || paths::is_skipped(&self.root.join(folder))
-        };
-        let folders = file.ancestors().skip(1);
-        !folders.filter(|folder| !folder.as_os_str().is_empty()).any(is_foreign)
+    fn files(&self) -> &[PathBuf] {
+        self.files.get_or_init(|| paths::own_files(&self.root))
     }
 }
 

@@ -164,13 +164,19 @@ fn quoted_path(path: &Path) -> String {
 
 /// A word, quoted for a shell.
 pub(crate) fn quoted(word: &str) -> String {
-    let is_plain =
-        |character: char| character.is_ascii_alphanumeric() || "-_./=:,@%+".contains(character);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        word.to_owned()
-    } else {
-        format!("'{}'", word.replace('\'', r"'\''"))
-    }
+    // `shlex` also quotes these, which would clutter each option such as `--nemesis=kill,pause`.
+    let bare = word.replace([',', '='], "-");
+    let quoter = shlex::Quoter::new().allow_nul(true);
+    let quote = |word| quoter.quote(word).expect("a zero byte is allowed");
+    if quote(&bare) == bare { word.to_owned() } else { quote(word).into_owned() }
+}
+
+/// The words of a command line, with the quotes and backslashes of a shell.
+///
+/// # Errors
+/// A sentence, if the line is incomplete.
+pub(crate) fn split(line: &str) -> Result<Vec<String>, String> {
+    shlex::split(line).ok_or_else(|| "it has an unclosed quote, or ends in a backslash".to_owned())
 }
 
 /// The command line that reproduces a test: the original arguments, with the seed.
@@ -237,7 +243,7 @@ mod tests {
         );
         assert_eq!(
             again(&["glomers", "test", "--bin", "my node's"]),
-            r"glomers test --bin 'my node'\''s' --seed 42"
+            r#"glomers test --bin "my node's" --seed 42"#
         );
     }
 }

@@ -22,6 +22,7 @@ pub(crate) mod variables;
 pub(crate) mod varied;
 pub(crate) mod words;
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
@@ -59,6 +60,9 @@ pub struct ClusterFile {
     /// The failures of its test that the user has accepted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub accepted: Vec<Accepted>,
+    /// The variables of its env files whose values are secret, whatever their names are.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub private_variables: BTreeSet<String>,
     /// The result of [`servers::prepare`](crate::run::servers::prepare) for each role, and then
     /// for each volume. It follows from the text, and all copies of a plan share it.
     #[serde(skip)]
@@ -75,6 +79,7 @@ impl ClusterFile {
             expansion: String::new(),
             arguments,
             accepted: Vec::new(),
+            private_variables: BTreeSet::new(),
             images: None,
         }
     }

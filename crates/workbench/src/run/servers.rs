@@ -156,7 +156,18 @@ impl Servers {
         for (name, value) in self.variables() {
             secrets.add_variable(&name, &value);
         }
+        for (name, value) in self.file_variables() {
+            if self.file.private_variables.contains(&name) {
+                secrets.add_value(&value);
+            }
+        }
         secrets
+    }
+
+    /// The variables in the env files of all commands.
+    fn file_variables(&self) -> impl Iterator<Item = (String, String)> {
+        let read = |(environment, _)| command::file_variables(&self.file, &environment);
+        self.environments().flat_map(read).flatten()
     }
 
     /// The variables of all commands. [`check`] reports a file that can't be read.

@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
-use std::{env, fs};
 
 use glomers_lockstep::{Output, Process, Program};
+use which::{which, which_in};
 
 use super::first_bytes;
 
@@ -29,11 +29,11 @@ const QUESTIONS: [(&str, [&str; 2]); 3] = [
 /// a value of `PATH`, leads to a shim. With `None`, the script is executed as usual. Older
 /// recordings ask only for Python, and not for `any` interpreter.
 pub(crate) fn interpreter_behind_shim(script: &Path, search: &OsStr, any: bool) -> Option<PathBuf> {
-    let start = first_bytes(script).filter(|_| is_executable(script))?;
+    let start = first_bytes(script).filter(|_| which(script).is_ok())?;
     let line = start.strip_prefix(b"#!/usr/bin/env ")?.split(|byte| *byte == b'\n').next()?;
     let name = str::from_utf8(line).ok().filter(|name| any || name.starts_with("python"))?;
-    let mut candidates = env::split_paths(search).map(|directory| directory.join(name));
-    behind_shim(&candidates.find(|candidate| is_executable(candidate))?, script.parent()?)
+    let directory = script.parent()?;
+    behind_shim(&which_in(name, Some(search), directory).ok()?, directory)
 }
 
 /// The interpreter that a program selects in this directory, if the program is a shim.
@@ -67,22 +67,13 @@ fn ask(shim: &Path, directory: &Path) -> Option<PathBuf> {
     }
     process.exit_status()?.success().then_some(())?;
     let interpreter = Path::new(str::from_utf8(&output.stdout).ok()?.strip_suffix('\n')?);
-    (interpreter.is_absolute() && is_executable(interpreter)).then(|| interpreter.to_owned())
-}
-
-fn is_executable(path: &Path) -> bool {
-    fs::metadata(path).is_ok_and(|metadata| {
-        #[cfg(unix)]
-        if std::os::unix::fs::PermissionsExt::mode(&metadata.permissions()) & 0o111 == 0 {
-            return false;
-        }
-        metadata.is_file()
-    })
+    (interpreter.is_absolute() && which(interpreter).is_ok()).then(|| interpreter.to_owned())
 }
 
 #[cfg(test)]
 #[cfg(target_os = "linux")]
 mod tests {
+    use std::fs;
     use std::os::unix::fs::PermissionsExt;
     use std::process::Command;
 

@@ -6,9 +6,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use glomers_workbench::internal::{
-    Variables, interpolate, read_env_file, split_reference, split_words,
-};
+use glomers_workbench::internal::{Variables, interpolate, read_env_file, split_reference};
 
 use super::service::{ENV_EXAMPLES, Service, Setup, parse_ports};
 use super::yaml::{self, Node, Problem, Value};
@@ -195,7 +193,8 @@ impl Reader<'_> {
         match &node.value {
             Value::List(words) => words.iter().map(|word| self.referring(word)).collect(),
             Value::Null => Ok(Vec::new()),
-            _ => split_words(&self.referring(node)?).map_err(|problem| (node.line, problem)),
+            _ => crate::text::shell::split(&self.referring(node)?)
+                .map_err(|problem| (node.line, problem)),
         }
     }
 

@@ -7,7 +7,7 @@ use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use glomers_workbench::internal::{Variables, split_words};
+use glomers_workbench::internal::Variables;
 
 use crate::project::paths;
 use crate::project::runners::{self, Detection, FileOption, Runner, Unit};
@@ -84,11 +84,10 @@ pub(super) struct Suite {
 /// The suite that is most likely to reach a database, in the project or in a folder of it.
 /// `commands` are the lines of its workflow.
 pub(super) fn detect(root: &Path, commands: &[String]) -> Option<Suite> {
-    let mut files = Vec::new();
-    paths::walk(root, &mut files);
+    let files = paths::own_files(root);
 
     let folders =
-        paths::children(root).into_iter().filter(|it| it.is_dir() && !paths::is_skipped(it));
+        paths::children(root).into_iter().filter(|it| it.is_dir() && !paths::is_foreign(it));
     let mut suites = Vec::new();
     for directory in [root.to_owned()].into_iter().chain(folders) {
         suites.extend(runners::ALL.iter().filter_map(|it| Suite::of(it, &directory, &files)));
@@ -165,14 +164,16 @@ impl Suite {
 
     /// Takes the variables and the known options from the project's own command.
     fn copy_options(&mut self, commands: &[String]) {
-        let Detection { command, options, loaders, .. } = &self.runner.detection;
+        let Detection { commands: known, options, loaders, .. } = &self.runner.detection;
+        let command = known[0].split(' ').next().unwrap_or_default();
         let is_used = |(call, _): &(&String, _)| self.manifests.contains(call.as_str());
         self.arguments.extend(loaders.iter().filter(is_used).map(|(_, option)| option.clone()));
 
         let mut scripts = Vec::from_iter(self.scripts.iter().filter(|it| it.0.contains("test")));
         scripts.sort_by_key(|(name, _)| !name.contains("integration") && !name.contains("e2e"));
         let lines = scripts.into_iter().map(|(_, line)| line).chain(commands);
-        let lines = lines.flat_map(|line| line.split(['&', '|', ';'])).flat_map(split_words);
+        let lines =
+            lines.flat_map(|line| line.split(['&', '|', ';'])).flat_map(crate::text::shell::split);
         let is_runner = |word: &String| {
             let program = word.rsplit('/').next().unwrap_or(word);
             program.trim_end_matches(".js").trim_start_matches('_') == command

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use glomers_workbench::internal::{Variables, split_words};
+use glomers_workbench::internal::Variables;
 
 use super::service::{Service, Setup, parse_ports};
 use super::yaml::{self, Node, Problem, Value};
@@ -69,7 +69,7 @@ fn runs_tests(line: &str) -> bool {
 /// unknown, but any will do for a secret.
 fn exported(line: &str) -> Option<(String, String)> {
     let (command, _) = line.split_once(">>").filter(|(_, file)| file.contains("GITHUB_ENV"))?;
-    let [_, assignment] = &split_words(command).ok()?[..] else { return None };
+    let [_, assignment] = &crate::text::shell::split(command).ok()?[..] else { return None };
     let (name, value) = assignment.split_once('=')?;
     if !value.contains(['$', '`']) {
         return Some((name.to_owned(), value.to_owned()));
@@ -124,7 +124,8 @@ impl Job<'_> {
         };
         if let Some(command) = node.get("command") {
             let line = value(Some(command)).unwrap_or_default();
-            service.command = split_words(&line).map_err(|problem| (command.line, problem))?;
+            service.command =
+                crate::text::shell::split(&line).map_err(|problem| (command.line, problem))?;
         }
         for port in node.items("ports") {
             let Some(text) = value(Some(port)) else { continue };

@@ -19,11 +19,10 @@ use std::ffi::{CString, OsStr};
 use std::io::{self, Read, Write};
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
-use std::{env, fs, ptr};
+use std::{env, ptr};
 
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::libc;
@@ -430,13 +429,5 @@ fn find(program: &Program) -> Result<PathBuf, StartError> {
     if path.as_os_str().as_bytes().contains(&b'/') {
         return std::path::absolute(path).map_err(StartError::Io);
     }
-    let is_executable = |candidate: &PathBuf| {
-        fs::metadata(candidate)
-            .is_ok_and(|data| data.is_file() && data.permissions().mode() & 0o111 != 0)
-    };
-    let search = env::var_os("PATH").unwrap_or_default();
-    env::split_paths(&search)
-        .map(|directory| directory.join(path))
-        .find(is_executable)
-        .ok_or_else(|| StartError::NotFound { path: path.clone() })
+    which::which(path).map_err(|_| StartError::NotFound { path: path.clone() })
 }

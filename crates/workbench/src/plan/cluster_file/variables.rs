@@ -30,12 +30,13 @@ pub fn read_env_file(path: &Path, variables: &mut Variables) -> Result<(), Strin
         Ok(bytes) if bytes as u64 > MAX_FILE_BYTES => {
             Err(format!("{} is larger than {} MiB", path.display(), MAX_FILE_BYTES >> 20))
         }
-        Ok(_) => parse(&text.replace("\r\n", "\n"), variables)
+        Ok(_) => parse(&text, variables)
             .map_err(|it| format!("{}, line {}: {}", path.display(), it.line, it.problem)),
     }
 }
 
 fn parse(text: &str, variables: &mut Variables) -> Result<(), Mistake> {
+    let text = &text.replace("\r\n", "\n").replace('\r', "\n");
     let mut rest = text.trim_start_matches('\u{feff}').trim_start();
     while !rest.is_empty() {
         let start = text.len() - rest.len();
@@ -235,6 +236,8 @@ mod tests {
         for (text, expected) in [
             ("\u{feff}# title\n\nexport VAR = a b \n", "a b"),
             ("VAR: a", "a"),
+            ("FIRST=1\r\nVAR=a\r\n", "a"),
+            ("FIRST=1\rVAR=a\rNEXT=1", "a"),
             ("VAR= # none\nNEXT=1", ""),
             ("VAR=\"a\nb\"\nNEXT=1", "a\nb"),
             (r#"VAR="$OTHER \$OTHER""#, "other $OTHER"),

@@ -87,19 +87,6 @@ struct Word {
     syntax: Option<(SyntaxKind, usize)>,
 }
 
-/// The words of a command line, which may be empty. Quotes and backslashes work as in a shell.
-///
-/// # Errors
-/// If it has an unclosed quote, or ends in a backslash.
-pub fn split_words(line: &str) -> Result<Vec<String>, String> {
-    if line.trim().is_empty() {
-        return Ok(Vec::new());
-    }
-    let mut splitter = Splitter::default();
-    line.char_indices().for_each(|(offset, character)| splitter.push(offset, character));
-    splitter.finish().words
-}
-
 impl Splitter {
     /// Adds the character at a byte offset of the command line.
     pub(super) fn push(&mut self, offset: usize, character: char) {

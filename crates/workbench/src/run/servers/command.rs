@@ -2,13 +2,14 @@
 
 use std::ffi::{OsStr, OsString};
 use std::net::SocketAddrV4;
-use std::path::{Path, PathBuf};
+use std::path::{self, Path, PathBuf};
 use std::time::Duration;
 use std::{env, fs};
 
 use glomers_world::internal::{Secrets, behind_shim, plain_path};
 use glomers_world::{HostSpec, ProcessSpec};
 use serde::{Deserialize, Serialize};
+use which::which;
 
 use crate::plan::ClusterFile;
 use crate::plan::cluster_file::TEST;
@@ -122,15 +123,23 @@ pub(super) fn variables(
     environment: &Environment,
     scope: Scope<'_>,
 ) -> Result<Variables, Mistake> {
-    let mut of_files = Variables::new();
-    for (path, span) in &environment.files {
-        read_env_file(&scope.here.join(path), &mut of_files)
-            .map_err(|problem| Mistake::new(&file.text, span.clone(), problem))?;
-    }
-
+    let of_files = file_variables(file, environment)?;
     let mut variables = of_files.clone();
     for (name, value) in &environment.variables {
         variables.insert(name.clone(), substitute(&value.text(scope), &of_files));
+    }
+    Ok(variables)
+}
+
+/// The variables of the key `env-file`.
+pub(super) fn file_variables(
+    file: &ClusterFile,
+    environment: &Environment,
+) -> Result<Variables, Mistake> {
+    let mut variables = Variables::new();
+    for (path, span) in &environment.files {
+        read_env_file(&file.directory().join(path), &mut variables)
+            .map_err(|problem| Mistake::new(&file.text, span.clone(), problem))?;
     }
     Ok(variables)
 }
@@ -189,16 +198,17 @@ fn find(name: &str, here: &Path, search_path: &OsStr) -> Result<PathBuf, String>
     let beside = here.join(name.strip_prefix("./").unwrap_or(name));
     let program = if name.contains('/') {
         match fs::metadata(&beside) {
-            Ok(_) if is_executable(&beside) => beside,
+            Ok(_) if which(&beside).is_ok() => beside,
             Ok(_) => return Err(format!("{} is not an executable file", beside.display())),
             Err(error) => return Err(format!("can't run {}: {error}", beside.display())),
         }
     } else {
         let real =
             |path: PathBuf| path.to_str().map(plain_path::decode).map_or(path, PathBuf::from);
-        let candidates = env::split_paths(search_path).map(|directory| real(directory).join(name));
-        let mut candidates = candidates.filter_map(|path| std::path::absolute(path).ok());
-        candidates.find(|path| is_executable(path)).ok_or_else(|| match beside.is_file() {
+        let folders = env::split_paths(search_path).flat_map(|it| path::absolute(real(it)));
+        // A decoded folder may contain the separator, so each is searched alone.
+        let mut programs = folders.flat_map(|folder| which(folder.join(name)));
+        programs.next().ok_or_else(|| match beside.is_file() {
             true => format!("`{name}` is not in the PATH. Did you mean `./{name}`?"),
             false if SHELL_BUILTINS.contains(&name) => {
                 format!("`{name}` needs a shell, but commands run without one. Use sh -c '…'.")
@@ -210,15 +220,4 @@ fn find(name: &str, here: &Path, search_path: &OsStr) -> Result<PathBuf, String>
         Some(_) => Ok(program),
         None => Err(format!("the path {} is not valid UTF-8", program.display())),
     }
-}
-
-/// Whether a path leads to a program.
-pub fn is_executable(path: &Path) -> bool {
-    fs::metadata(path).is_ok_and(|file| {
-        #[cfg(unix)]
-        if std::os::unix::fs::PermissionsExt::mode(&file.permissions()) & 0o111 == 0 {
-            return false;
-        }
-        file.is_file()
-    })
 }

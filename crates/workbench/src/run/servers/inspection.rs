@@ -12,10 +12,10 @@ use crate::plan::ClusterFile;
 use crate::plan::cluster_file::variables::split_reference;
 use crate::plan::document::Mistake;
 
-/// Whether the keys `env` of a file have credentials for these nodes.
-pub(crate) fn has_secrets(file: &ClusterFile, nodes: &[NodeId]) -> bool {
-    let Ok(servers) = Servers::with_logs(file, nodes, Logs::default()) else { return false };
+/// The credentials that the keys `env` of a file have for these nodes.
+pub fn written_secrets(file: &ClusterFile, nodes: &[NodeId]) -> Secrets {
     let mut secrets = Secrets::default();
+    let Ok(servers) = Servers::with_logs(file, nodes, Logs::default()) else { return secrets };
     for (environment, scope) in servers.environments() {
         for (name, value) in &environment.variables {
             let value = value.text(scope);
@@ -24,7 +24,13 @@ pub(crate) fn has_secrets(file: &ClusterFile, nodes: &[NodeId]) -> bool {
             }
         }
     }
-    !secrets.is_empty()
+    secrets
+}
+
+/// The names and values in the env files of these nodes.
+pub fn file_variables(file: &ClusterFile, nodes: &[NodeId]) -> BTreeSet<(String, String)> {
+    let servers = Servers::with_logs(file, nodes, Logs::default());
+    servers.iter().flat_map(Servers::file_variables).collect()
 }
 
 /// The credentials in the variables of these nodes.

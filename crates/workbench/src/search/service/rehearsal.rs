@@ -28,6 +28,8 @@ pub struct Rehearsal {
     pub end: RehearsalEnd,
     /// The cases of the first execution that may have sent a request to another host.
     pub cases: usize,
+    /// Whether any program has sent a request to a server.
+    pub has_requests: bool,
     /// Whether any request has caused a sync, and no host has only rolled back.
     pub has_commits: bool,
     /// The verdict and its findings, one below the other.
@@ -79,7 +81,14 @@ pub fn rehearse(plan: &Plan, executor: &Executor<'_>) -> Result<Rehearsal, Execu
 
     let findings = conclusion.findings.iter().map(|finding| finding.sentence.as_str());
     let report = Vec::from_iter([conclusion.sentence.as_str()].into_iter().chain(findings));
-    Ok(Rehearsal { end, cases, has_commits: has_commits(account), report: report.join("\n"), plan })
+    Ok(Rehearsal {
+        end,
+        cases,
+        has_requests: account.exchanges.iter().any(|it| it.request.dest.as_str() != TEST),
+        has_commits: has_commits(account),
+        report: report.join("\n"),
+        plan,
+    })
 }
 
 /// A suite that rolls back in its database may still write to a cache.

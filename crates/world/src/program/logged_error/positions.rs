@@ -1,6 +1,7 @@
 //! Reads the source positions that runtimes and test runners print.
 
 use glomers_lockstep::internal::frames::Frame;
+use percent_encoding::percent_decode_str;
 
 use super::frames::is_library;
 use super::{is_indented, is_traceback_start};
@@ -240,10 +241,13 @@ fn javascript_frame(call: &str) -> Option<Frame> {
 
 /// Rejects texts such as the time in `at 12:30`.
 fn frame(file: &str, line: u32) -> Option<Frame> {
-    let file = file.trim_start_matches("file://").trim_start_matches("./");
+    let file = match file.strip_prefix("file://") {
+        Some(path) => percent_decode_str(path).decode_utf8_lossy(),
+        None => file.trim_start_matches("./").into(),
+    };
     let is_file = file.contains(['.', '/', '<']) || file.starts_with("node:");
     let is_valid = is_file && line > 0 && file.len() <= MAX_NAME_BYTES;
-    is_valid.then(|| Frame { file: file.to_owned(), line, function: None })
+    is_valid.then(|| Frame { file: file.into_owned(), line, function: None })
 }
 
 fn in_function(frame: Frame, function: &str) -> Frame {

@@ -1,6 +1,5 @@
 //! Advice for files that are not executable by themselves: how to build or run them.
 
-use std::env;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
@@ -135,12 +134,7 @@ pub(super) fn built_advice(path: &Path) -> Option<String> {
 /// `python3 node.py`.
 pub(crate) fn missing_advice(path: &str, arguments: &[String]) -> String {
     let mut words = path.split_whitespace().chain(arguments.iter().map(String::as_str));
-    let on_path = |name: &str| {
-        let directories = env::var_os("PATH").unwrap_or_default();
-        env::split_paths(&directories)
-            .map(|directory| directory.join(name))
-            .find(|file| file.is_file())
-    };
+    let on_path = |name: &str| HAS_PROCESSES.then(|| which::which(name).ok()).flatten();
     match words.clone().take(2).collect::<Vec<_>>()[..] {
         ["go", "run"] => {
             return "Build the node, and pass ./node:\n  go build -o node .".to_owned();

@@ -1,0 +1,101 @@
+//! The keys that a built-in runner adds to the test.
+
+use std::env;
+use std::path::{Path, PathBuf};
+
+use glomers_workbench::internal::{CASE, MIGRATE, escape_placeholders};
+use glomers_workbench::plan::document::{Item, Mistake, advice};
+use glomers_world::internal::behind_shim;
+use toml::Table;
+use toml::de::DeTable;
+
+use super::{BUILD_FOLDER, Expander, set_search_path, set_variable};
+use crate::project::runners::{self, Runner};
+use crate::project::{paths, script};
+
+impl Expander<'_> {
+    pub(super) fn runner(
+        &self,
+        value: &Item<'_>,
+        test: &DeTable<'_>,
+        can_migrate: bool,
+    ) -> Result<Table, Mistake> {
+        let name = self.string(value)?;
+        let Some(runner) = runners::named(name) else {
+            let advice = advice(name, &runners::names());
+            return Err(self.error(value, format!("`{name}` is not a built-in runner. {advice}")));
+        };
+        let directory = test.get("directory").map_or(Ok("."), |it| self.string(it))?;
+        let directory = self.here.join(directory.replace("{here}", "."));
+        let mut folders =
+            program_folders(runner, self.here, &directory).map_err(|it| self.error(value, it))?;
+        folders.extend(paths::search_path());
+        folders.extend(self.folders.iter().cloned());
+
+        let mut keys = runner.keys.clone();
+        keys.insert("directory".into(), ".".into());
+        keys.extend(self.commands(runner, test)?);
+        let has_sign = runner.migrates_if.iter().all(|file| directory.join(file).exists());
+        if !(can_migrate && has_sign) {
+            keys.remove(MIGRATE);
+        }
+
+        let files =
+            runner.files().map(|(name, text)| (name.into(), escape_placeholders(text).into()));
+        keys.insert("files".into(), Table::from_iter(files).into());
+        set_search_path(&mut keys, folders);
+        for name in &runner.inherits {
+            if let Ok(value) = env::var(name) {
+                set_variable(&mut keys, name, &value);
+            }
+        }
+        if keys.contains_key("build") {
+            let stem = self.path.file_stem().unwrap_or_default().to_string_lossy();
+            set_variable(&mut keys, BUILD_FOLDER, &format!(".glomers/{stem}"));
+        }
+        Ok(keys)
+    }
+
+    fn commands(&self, runner: &Runner, test: &DeTable<'_>) -> Result<Table, Mistake> {
+        let mut tests = self.words(test.get("tests"))?;
+        if tests.is_empty() {
+            tests.clone_from(&runner.default_tests);
+        }
+        let arguments = self.words(test.get("args"))?;
+        let slots = [("@ARGS@", script::words(&arguments)), ("@TESTS@", script::words(&tests))];
+
+        let mut commands = Table::new();
+        for (key, mut command) in runner.scripts.commands(&runner.name, &slots) {
+            if key == CASE {
+                command += &format!(" {}", runner.selectors.join(" "));
+            }
+            commands.insert(key, command.into());
+        }
+        Ok(commands)
+    }
+}
+
+/// The folders in which a runner's programs are to be found first.
+fn program_folders(runner: &Runner, here: &Path, directory: &Path) -> Result<Vec<PathBuf>, String> {
+    let directory = directory.canonicalize().unwrap_or_else(|_| directory.to_owned());
+    let own =
+        runner.folders.iter().flat_map(|folder| paths::in_ancestors(here, &directory, folder));
+    let mut folders = Vec::from_iter(own);
+
+    let program = &runner.program;
+    let mut all = folders.iter().cloned().chain(paths::search_path());
+    let Some(folder) = all.find(|folder| paths::has_program(folder, program)) else {
+        return Err(match runner.folders.first() {
+            Some(own) => format!(
+                "`{program}` is neither in {own} nor in the PATH. Install the project's \
+                 dependencies first."
+            ),
+            None => format!("`{program}` is not in the PATH. Install it first."),
+        });
+    };
+
+    // A shim would look for the project's version again at each start.
+    let interpreter = behind_shim(&folder.join(program), &directory);
+    folders.extend(interpreter.and_then(|path| Some(path.parent()?.to_owned())));
+    Ok(folders)
+}
