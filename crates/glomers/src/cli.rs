@@ -42,6 +42,8 @@ use crate::text::{docker, shell};
 pub fn main() -> ExitStatus {
     #[cfg(target_os = "linux")]
     crate::execution::launcher::run_if_requested();
+    #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+    crate::project::build::steps::run_if_requested();
     run().unwrap_or_else(|error| error.report())
 }
 

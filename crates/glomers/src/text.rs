@@ -2,6 +2,8 @@
 
 pub(crate) mod docker;
 pub(crate) mod markdown;
+#[cfg(target_os = "linux")]
+pub(crate) mod pattern;
 pub(crate) mod shell;
 pub(crate) mod wrap;
 

@@ -1,33 +1,48 @@
-//! Runs a test's command `build` on the real machine, where it has its caches and the network.
+//! Runs a test's command `build` on the real machine, where it has its caches.
+
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+pub(crate) mod steps;
 
 use std::fs::{self, File};
-use std::io;
 use std::path::Path;
-use std::process::{Command, ExitStatus, Stdio};
+use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::Duration;
+use std::{io, thread};
 
 use glomers_protocol::text::{escape, shorten};
 use glomers_workbench::internal::Build;
 use glomers_world::internal::{Secrets, plain_path};
 
 use super::expansion::BUILD_FOLDER;
+use super::script::withheld_name;
 use crate::platform::scratch::Scratch;
+use crate::platform::system;
 
+/// The first argument with which this program runs a step of a build.
+const STEP_COMMAND: &str = "__build";
+const GUARD_STEP: &str = "guard";
+/// The variable with the path of this program, for the scripts of the built-in runners.
+const BUILDER: &str = "GLOMERS_BUILDER";
+
+const SIGNAL_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 const QUOTED_LINES: usize = 20;
 const QUOTED_CHARS: usize = 240;
 
-/// `here` is the directory of the cluster file.
+/// `here` is the directory of the cluster file. The build is killed once `signal` is not 0.
 ///
 /// # Errors
 /// A message with the end of the command's output.
-pub(crate) fn run(build: &Build, here: &Path) -> Result<(), String> {
-    let (status, mut output) =
-        execute(build, here).map_err(|error| format!("can't run the command `build`: {error}"))?;
+pub(crate) fn run(build: &Build, here: &Path, signal: &AtomicUsize) -> Result<(), String> {
+    let (status, mut output) = execute(build, here, signal)
+        .map_err(|error| format!("can't run the command `build`: {error}"))?;
     if status.success() {
         return Ok(());
     }
 
     let mut secrets = Secrets::default();
-    for (name, value) in &build.command.variables {
+    for (name, value) in build.command.variables.iter().chain(&build.withheld) {
         secrets.add_variable(name, value);
     }
     secrets.mask(&mut output);
@@ -41,7 +56,8 @@ pub(crate) fn run(build: &Build, here: &Path) -> Result<(), String> {
     Err(format!("the build of the tests failed ({status}). The end of its output:{end}"))
 }
 
-fn execute(Build { command, files }: &Build, here: &Path) -> io::Result<(ExitStatus, Vec<u8>)> {
+fn execute(build: &Build, here: &Path, signal: &AtomicUsize) -> io::Result<(ExitStatus, Vec<u8>)> {
+    let Build { command, files, .. } = build;
     let scratch = Scratch::new()?;
     let data = scratch.path().join("data");
     let log = scratch.path().join("log");
@@ -61,15 +77,43 @@ fn execute(Build { command, files }: &Build, here: &Path) -> io::Result<(ExitSta
     // The aliases of paths exist only under virtual time.
     let real = |text: &String| Vec::from_iter(text.split(':').map(plain_path::decode)).join(":");
     let output = File::create(&log)?;
-    let status = Command::new(&command.program)
+    let builder = system::this_program()?;
+    let guard = Command::new(&builder)
+        .args([STEP_COMMAND, GUARD_STEP])
+        .arg(&command.program)
         .args(command.arguments.iter().map(real))
         .envs(command.variables.iter().map(|(name, value)| (name, real(value))))
+        .envs(referenced_variables(build).map(|(name, value)| (name, real(value))))
+        .env(BUILDER, &builder)
         .env("GLOMERS_DATA_DIR", &data)
         .env("PWD", directory)
         .current_dir(directory)
-        .stdin(Stdio::null())
+        .stdin(Stdio::piped())
         .stdout(output.try_clone()?)
         .stderr(output)
-        .status()?;
-    Ok((status, fs::read(log)?))
+        .spawn()?;
+    Ok((wait(guard, signal)?, fs::read(log)?))
+}
+
+/// The withheld variables to which the keys `args` and `tests` of a built-in runner refer. They get
+/// other names, under which no build tool looks for them.
+fn referenced_variables(build: &Build) -> impl Iterator<Item = (String, &String)> {
+    let renamed = build.withheld.iter().map(|(name, value)| (withheld_name(name), value));
+    renamed.filter(|(name, _)| {
+        build.command.arguments.iter().any(|script| script.contains(&format!("${{{name}-")))
+    })
+}
+
+/// Closes the stdin of the guard after a signal, which makes it kill the build.
+fn wait(mut guard: Child, signal: &AtomicUsize) -> io::Result<ExitStatus> {
+    let mut input = guard.stdin.take();
+    let (sender, receiver) = mpsc::channel();
+    thread::Builder::new().name("build".to_owned()).spawn(move || sender.send(guard.wait()))?;
+    loop {
+        match receiver.recv_timeout(SIGNAL_CHECK_INTERVAL) {
+            Err(RecvTimeoutError::Timeout) if signal.load(Ordering::Relaxed) == 0 => {}
+            Err(RecvTimeoutError::Timeout) => drop(input.take()),
+            result => return result.map_err(io::Error::other)?,
+        }
+    }
 }

@@ -36,7 +36,7 @@ const FILES: &[(&str, &str)] = files![
     "glomers_pytest.py",
     "glomers_rspec.rb",
     "glomers_tap.rb",
-    "record.sh",
+    "maven.sh",
     "suites.sh",
 ];
 
@@ -58,7 +58,8 @@ pub(super) struct Runner {
     files: Vec<String>,
     /// The plain keys of `[test]`.
     pub(super) keys: toml::Table,
-    /// Its commands. `@TESTS@` is the key `tests`, or else `default_tests`.
+    /// Its commands. `@TESTS@` is the key `tests`, or else `default_tests`. The
+    /// script `build` has `@BUILD_TESTS@` and `@BUILD_ARGS@` instead.
     pub(super) scripts: Scripts,
     pub(super) default_tests: Vec<String>,
     /// The placeholders that are the first parameters of the script `case`.
@@ -89,6 +90,8 @@ pub(super) struct Detection {
     pub(super) selecting_options: Vec<String>,
     /// Those that Glomers sets itself, or that only change reports and speed.
     pub(super) needless_options: Vec<String>,
+    /// The variable that passes the options `-D` on to the tests.
+    pub(super) properties: Option<String>,
     /// Whether `--name` means the same as `-name`.
     pub(super) has_single_dashes: bool,
     /// The ends of the paths of its files, and texts of which each file contains one.
@@ -130,6 +133,11 @@ pub(super) fn named(name: &str) -> Option<&'static Runner> {
 
 pub(super) fn names() -> Vec<&'static str> {
     ALL.iter().map(|runner| runner.name.as_str()).collect()
+}
+
+/// Splits an item of the key `tests`, such as `./orders::TestPay`, before the name of its case.
+pub(super) fn split_case(item: &str) -> (&str, Option<&str>) {
+    item.split_once("::").map_or((item, None), |(source, case)| (source, Some(case)))
 }
 
 impl Runner {

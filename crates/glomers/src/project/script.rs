@@ -49,13 +49,24 @@ fn fill(script: &str, slots: &[(&str, String)]) -> String {
 
 /// Shell code for these words. Only `${NAME}` is expanded, and is never split.
 pub(super) fn words(words: &[String]) -> String {
-    Vec::from_iter(words.iter().map(|it| word(it))).join(" ")
+    Vec::from_iter(words.iter().map(|it| word(it, |name| format!("${name}")))).join(" ")
 }
 
-fn word(mut rest: &str) -> String {
+/// Like [`words`], for a build, which gets the variables of an env file only under other names.
+pub(super) fn words_of_build(words: &[String]) -> String {
+    let reference = |name: &str| format!("${{{}-${name}}}", withheld_name(name));
+    Vec::from_iter(words.iter().map(|it| word(it, reference))).join(" ")
+}
+
+/// The name under which a build gets a variable of an env file, if its script refers to that name.
+pub(super) fn withheld_name(name: &str) -> String {
+    format!("GLOMERS_WITHHELD_{name}")
+}
+
+fn word(mut rest: &str, reference: impl Fn(&str) -> String) -> String {
     let mut code = String::new();
     while let Some((before, name, after)) = split_reference(rest) {
-        code += &format!("{}\"${name}\"", quoted(before));
+        code += &format!("{}\"{}\"", quoted(before), reference(name));
         rest = after;
     }
     code + &quoted(rest)

@@ -1,12 +1,19 @@
 //! Each built-in runner, with the real program: `glomers init` detects it, a correct suite passes,
-//! each fault runs exactly one case, and a retry that doubles a write gets a row.
+//! each fault runs exactly one case, a retry that doubles a write gets a row, and nothing connects
+//! to a real server.
 //!
 //! Each suite in this folder has two cases that write to Redis. Their names have special
 //! characters, and are parts of the names of other cases.
 
+mod build;
+
+use std::io::ErrorKind;
+use std::net::TcpListener;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::{env, fs};
+
+use ignore::WalkBuilder;
 
 use crate::support::requirements::{is_installed, skip};
 use crate::support::{Ended, Sandbox, compile, has_virtual_time};
@@ -45,10 +52,29 @@ fn sweep_with(sandbox: &Sandbox, variable: &str, seeds: &str) -> Ended {
     sandbox.glomers(format!("sweep changed.toml --strategy points --seeds {seeds}"))
 }
 
+/// Moves the project's Redis to a port at which a socket of the real machine listens.
+fn listen_at_address_of_redis(sandbox: &Sandbox) -> TcpListener {
+    let server = TcpListener::bind("127.0.0.1:0").expect("a port is free");
+    server.set_nonblocking(true).expect("it is a socket");
+    let port = server.local_addr().expect("it is bound").port().to_string();
+
+    for entry in WalkBuilder::new(sandbox.path()).standard_filters(false).build().flatten() {
+        if let Ok(text) = fs::read_to_string(entry.path()) {
+            fs::write(entry.path(), text.replace("6379", &port)).expect("the project is writable");
+        }
+    }
+    sandbox.write(
+        "compose.yaml",
+        format!("services:\n  cache:\n    image: redis\n    ports: ['{port}:6379']\n"),
+    );
+    server
+}
+
 /// A lost reply fails the suite at `position`: the end of a file's path, and a line.
 #[track_caller]
 fn check(project: Option<Sandbox>, runner: &str, case: &str, position: (&str, u32)) {
     let Some(sandbox) = project else { return };
+    let real_server = listen_at_address_of_redis(&sandbox);
     sandbox.glomers("init").expect_code(0).expect_noted(&[&format!("runner {runner}")]);
 
     // The plan begins with a lost reply in each case that writes.
@@ -61,6 +87,9 @@ fn check(project: Option<Sandbox>, runner: &str, case: &str, position: (&str, u3
     assert_each_line(&log, "stack of failure", &format!(r#"{file}","line":{line}"#));
 
     sweep_with(&sandbox, "RETRY", "0..1").expect_code(2).expect_said(&["takes effect twice"]);
+
+    let connection = real_server.accept().map(drop).map_err(|error| error.kind());
+    assert_eq!(connection, Err(ErrorKind::WouldBlock), "the real server has a connection");
 }
 
 #[test]
@@ -190,6 +219,8 @@ fn node() {
 fn cargo() {
     let files = [
         ("Cargo.toml", "[package]\nname = 'bank'\nedition = '2021'\n"),
+        (".cargo/config.toml", include_str!("cargo-config.toml")),
+        ("build.rs", include_str!("build-script.rs.txt")),
         ("tests/api.rs", include_str!("bank.rs.txt")),
     ];
     check(

@@ -62,7 +62,12 @@ impl Expander<'_> {
             tests.clone_from(&runner.default_tests);
         }
         let arguments = self.words(test.get("args"))?;
-        let slots = [("@ARGS@", script::words(&arguments)), ("@TESTS@", script::words(&tests))];
+        let slots = [
+            ("@ARGS@", script::words(&arguments)),
+            ("@TESTS@", script::words(&tests)),
+            ("@BUILD_ARGS@", script::words_of_build(&arguments)),
+            ("@BUILD_TESTS@", script::words_of_build(&tests)),
+        ];
 
         let mut commands = Table::new();
         for (key, mut command) in runner.scripts.commands(&runner.name, &slots) {

@@ -33,6 +33,23 @@ pub fn file_variables(file: &ClusterFile, nodes: &[NodeId]) -> BTreeSet<(String,
     servers.iter().flat_map(Servers::file_variables).collect()
 }
 
+/// The files and folders that Glomers itself reads for these nodes: those of `env-file`, `init` and
+/// `volumes`. Their paths are as written, so a relative one starts at the cluster file.
+pub fn input_files(file: &ClusterFile, nodes: &[NodeId]) -> BTreeSet<String> {
+    let mut paths = BTreeSet::new();
+    let Ok(servers) = Servers::with_logs(file, nodes, Logs::default()) else { return paths };
+    for (environment, _) in servers.environments() {
+        paths.extend(environment.files.into_iter().map(|(path, _)| path));
+    }
+    for role in &servers.definition.roles {
+        paths.extend(role.init.iter().cloned());
+    }
+    for (path, _) in &servers.definition.volumes {
+        paths.insert(path.trim_start_matches("{here}/").to_owned());
+    }
+    paths
+}
+
 /// The credentials in the variables of these nodes.
 pub fn secrets(file: &ClusterFile, nodes: &[NodeId]) -> Secrets {
     let servers = Servers::with_logs(file, nodes, Logs::default());
@@ -42,8 +59,10 @@ pub fn secrets(file: &ClusterFile, nodes: &[NodeId]) -> Secrets {
 /// The key `build` of a test.
 #[derive(Debug)]
 pub struct Build {
-    /// Its command.
+    /// Its command, which has none of the `withheld` variables.
     pub command: ServerCommand,
+    /// The variables that come from an env file, or refer to one. They may lead to a real server.
+    pub withheld: Vec<(String, String)>,
     /// The test's `files`, as paths and texts.
     pub files: Vec<(String, String)>,
 }
@@ -60,9 +79,16 @@ pub fn build(file: &ClusterFile) -> Result<Option<Build>, Mistake> {
     let Some(task) = &definition.role_of(test).build else { return Ok(None) };
 
     let scope = servers.scope(test);
-    let command = command::of_task(file, definition, "build", task, scope)?;
+    let mut command = command::of_task(file, definition, "build", task, scope)?;
+    // A value of `env` that still reads as it was written has nothing from an env file.
+    let written = &task.environment.variables;
+    let is_withheld = |(name, value): &mut (String, String)| {
+        written.get(name).is_none_or(|written| written.text(scope) != *value)
+    };
+    let withheld = command.variables.extract_if(.., is_withheld).collect();
+
     let files = definition.files_on(test).map(|(name, text)| (name.clone(), text.text(scope)));
-    Ok(Some(Build { command, files: files.collect() }))
+    Ok(Some(Build { command, withheld, files: files.collect() }))
 }
 
 /// The names of the variables that a file gives any of its hosts.

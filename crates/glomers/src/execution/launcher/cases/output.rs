@@ -18,6 +18,10 @@ use super::text;
 /// The suite's name follows the first, and its exit status the second.
 const SUITE_BEGIN: &str = "=== SUITE BEGIN ";
 const SUITE_END: &str = "=== SUITE END ";
+/// Precedes the name of a case that the key `tests` selects in the current suite.
+const SUITE_EXPECTS: &str = "=== SUITE EXPECTS ";
+/// Go prints this before the name of a skipped test, which is not among the reports.
+const GO_SKIP: &str = "--- SKIP: ";
 /// How many of its last lines are the message of a suite that fails outside its cases.
 const QUOTED_LINES: usize = 5;
 
@@ -40,6 +44,8 @@ struct Suite {
     name: String,
     start_us: u64,
     last_lines: VecDeque<String>,
+    /// The cases that it must have, without those that it has skipped.
+    expected: Vec<String>,
 }
 
 impl Output {
@@ -50,11 +56,20 @@ impl Output {
             self.end_suite(None, now_us);
             let name = name.to_owned();
             let last_lines = VecDeque::new();
-            self.suite = Some(Suite { name, start_us: now_us, last_lines });
+            self.suite = Some(Suite { name, start_us: now_us, last_lines, expected: Vec::new() });
             return;
         }
         if let Some(status) = line.strip_prefix(SUITE_END) {
             return self.end_suite(Some(status).filter(|status| *status != "0"), now_us);
+        }
+
+        if let Some(Suite { expected, .. }) = &mut self.suite {
+            if let Some(name) = line.strip_prefix(SUITE_EXPECTS) {
+                return expected.push(name.to_owned());
+            }
+            let skipped =
+                line.trim_start().strip_prefix(GO_SKIP).and_then(|it| it.split(' ').next());
+            expected.retain(|name| !skipped.is_some_and(|skipped| are_related(name, skipped)));
         }
 
         self.formats.tap.read(line, now_us);
@@ -76,7 +91,11 @@ impl Output {
     /// A failed case of another suite must not explain the status with which this one has failed.
     fn end_suite(&mut self, error_status: Option<&str>, now_us: u64) {
         let mut reports = mem::take(&mut self.formats).finish(now_us);
-        if let Some(Suite { name, start_us, last_lines }) = self.suite.take() {
+        if let Some(Suite { name, start_us, last_lines, expected }) = self.suite.take() {
+            // After a failure, a case may be missing only because it was not reached.
+            if error_status.is_none() {
+                add_missing_cases(&mut reports, expected, now_us);
+            }
             reports.qualify(&name);
             add_go_folder(&mut reports, &name);
             let is_explained = reports.cases.iter().any(|case| case.status != CaseStatus::Passed);
@@ -95,6 +114,30 @@ impl Output {
         }
         self.reports.append(reports);
     }
+}
+
+/// A name that selects nothing becomes a failed case.
+fn add_missing_cases(reports: &mut Reports, expected: Vec<String>, now_us: u64) {
+    const MESSAGE: &[&str] = &["`tests` has this name, but no such case has run"];
+    for name in expected {
+        if !reports.cases.iter().any(|case| is_within(&case.name, &name)) {
+            reports.push(CaseReport {
+                name,
+                status: CaseStatus::Failed,
+                messages: vec![text::message(MESSAGE, MESSAGE)],
+                span_us: now_us..now_us,
+            });
+        }
+    }
+}
+
+fn are_related(one: &str, other: &str) -> bool {
+    is_within(one, other) || is_within(other, one)
+}
+
+/// Whether a case is the given test, or one of its subtests in Go.
+fn is_within(case: &str, test: &str) -> bool {
+    case.strip_prefix(test).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
 /// Go prints the names of its files without their folder, after which their suite is named. A name

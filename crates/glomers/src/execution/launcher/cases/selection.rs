@@ -7,6 +7,7 @@ use glomers_workbench::internal::CasePlaceholder;
 use glomers_workbench::run::servers::ServerCommand;
 
 use super::{CLASS_SEPARATOR, GROUP_SEPARATOR, NESTED_CLASS_SEPARATOR};
+use crate::text::pattern;
 
 const SHELLS: [&str; 7] = ["ash", "bash", "dash", "fish", "ksh", "sh", "zsh"];
 /// These programs paste their arguments into the command line of a shell.
@@ -97,7 +98,7 @@ impl Case<'_> {
             CasePlaceholder::Name => Ok(self.name.to_owned()),
             CasePlaceholder::Class => Ok(self.class.to_owned()),
             CasePlaceholder::Regex => Ok(self.regex()),
-            CasePlaceholder::Go => Ok(self.go_pattern()),
+            CasePlaceholder::Go => Ok(pattern::for_go(self.name)),
             CasePlaceholder::Pytest => self.pytest_id(),
             CasePlaceholder::Junit => self.junit_selector(),
         }
@@ -107,22 +108,16 @@ impl Case<'_> {
     fn regex(&self) -> String {
         if !self.is_from_xml {
             // Mocha removes each `#` from a title in TAP.
-            let characters = self.name.split_inclusive(|_| true).map(escape_regex);
+            let characters = self.name.split_inclusive(|_| true).map(pattern::escape);
             return format!("^[# ]*{}[# ]*$", Vec::from_iter(characters).join("#*"));
         }
         // What looks like a class may be a part of the title. The reader removes a final `()`.
         let class = match self.class {
             "" => String::new(),
-            class => format!("({}{CLASS_SEPARATOR})?", escape_regex(class)),
+            class => format!("({}{CLASS_SEPARATOR})?", pattern::escape(class)),
         };
         // Vitest reports `group > title`, but matches `group title`.
-        format!(r"^ *{class}{}(\(\))? *$", escape_regex(self.name).replace(" > ", "( >)? "))
-    }
-
-    /// Go matches each level of a subtest's name with an expression of its own.
-    fn go_pattern(&self) -> String {
-        let levels = self.name.split('/').map(|level| format!("^{}$", escape_regex(level)));
-        Vec::from_iter(levels).join("/")
+        format!(r"^ *{class}{}(\(\))? *$", pattern::escape(self.name).replace(" > ", "( >)? "))
     }
 
     /// `tests/test_a.py::TestA::test_b`, for the class `tests.test_a.TestA`.
@@ -174,13 +169,6 @@ fn java_type(name: &str) -> Result<String, String> {
         None if JAVA_PRIMITIVES.contains(&element) => Ok(name.to_owned()),
         None => Err(format!("the package of its parameter's type `{name}` is unknown")),
     }
-}
-
-/// Escapes only what is special in every dialect, since some reject any other escape.
-fn escape_regex(text: &str) -> String {
-    let escaped =
-        |character| [r"\^$.|?*+()[]{}".contains(character).then_some('\\'), Some(character)];
-    text.chars().flat_map(escaped).flatten().collect()
 }
 
 #[cfg(test)]

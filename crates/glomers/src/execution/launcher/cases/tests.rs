@@ -139,6 +139,22 @@ fn a_failed_case_does_not_explain_the_status_of_another_suite() {
 }
 
 #[test]
+fn a_named_case_must_run_or_be_skipped() {
+    let names = ["TestA", "TestB/c", "TestA/x", "Test"];
+    let expected = names.map(|name| format!("=== SUITE EXPECTS {name}\n")).concat();
+    let results = "--- PASS: TestA (0s)\n    --- PASS: TestA/b (0s)\n--- SKIP: TestB (0s)";
+    let output = format!("=== SUITE BEGIN a\n{expected}{results}\n=== SUITE END 0");
+    assert_eq!(
+        summaries(&printed(&output)),
+        [
+            "Passed a › TestA/b",
+            "Failed a › TestA/x | `tests` has this name, but no such case has run",
+            "Failed a › Test | `tests` has this name, but no such case has run",
+        ]
+    );
+}
+
+#[test]
 fn equal_names_in_two_packages_of_go_stay_apart() {
     let event =
         |package, test| format!(r#"{{"Action":"pass","Package":"{package}","Test":"{test}"}}"#);
