@@ -365,7 +365,7 @@ mod tests {
         assert_eq!(summary.messages_per_operation, Some(1.5));
         assert_eq!(summary.functions, [("read".to_owned(), [3, 1, 1, 1])]);
         assert_eq!(summary.seed.as_deref(), Some("18446744073709551615"));
-        assert_eq!(summary.command().unwrap(), r"glomers test -w lin-kv --log 'it'\''s'");
+        assert_eq!(summary.command().unwrap(), r#"glomers test -w lin-kv --log "it's""#);
         assert_eq!(summary.trouble, None);
     }
 
