@@ -27,15 +27,18 @@ use jiff::Timestamp;
 
 use self::overview::{Overview, Overviews};
 use crate::platform::{clock, system};
+use crate::store::run_directory::evidence::{begins_with_time, has_time_as_name, is_run};
 #[doc(hidden)]
 pub use crate::store::run_directory::files;
 use crate::store::run_directory::is_under_way;
 
-/// A directory of runs. Nothing outside of it is ever read or deleted.
+/// A directory of runs. It may hold other files too, which are never listed, read or deleted.
 #[derive(Clone, Debug)]
 pub struct Store {
     /// Absolute and free of symbolic links.
     root: PathBuf,
+    /// The only run that it shows, if that run is not in a store.
+    only: Option<PathBuf>,
     overviews: Arc<Mutex<Overviews>>,
 }
 
@@ -56,6 +59,12 @@ pub enum DeleteError {
 /// The prefix of a run's name while it is being deleted. Hidden directories are not listed as runs.
 const DELETED: &str = ".deleted-";
 
+/// The files that a sweep leaves in the store itself.
+const SWEEP_FILES: [&str; 2] = [rows::FILE, SWEEP_PAGE];
+
+/// The page of a sweep, in each of its runs and in the store.
+pub(crate) const SWEEP_PAGE: &str = "sweep.html";
+
 /// A run that began this recently may not have its log yet, whose lock shows that it is in
 /// progress.
 const STARTUP_TIME: Duration = Duration::from_secs(10);
@@ -63,7 +72,7 @@ const STARTUP_TIME: Duration = Duration::from_secs(10);
 /// Why a path can't be resolved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refusal {
-    /// It does not exist.
+    /// It does not exist, or belongs to no run.
     Missing,
     /// It is outside the store: by `..`, by an absolute path, or through a symbolic link.
     Outside,
@@ -87,7 +96,27 @@ impl Store {
     pub fn open(root: &Path) -> io::Result<Store> {
         let root = system::canonical(root)?;
         fs::read_dir(&root)?;
-        Ok(Store { overviews: Arc::new(Mutex::new(Overviews::of(&root))), root })
+        Ok(Store { overviews: Arc::new(Mutex::new(Overviews::of(&root))), root, only: None })
+    }
+
+    /// Opens a store, or the store of a run. A run that is in none, such as a downloaded one, gives
+    /// a store with only that run.
+    ///
+    /// # Errors
+    ///
+    /// As [`open`](Self::open).
+    pub(crate) fn open_around(path: &Path) -> io::Result<Store> {
+        let store = Self::open(path)?;
+        if !is_run(&store.root) {
+            return Ok(store);
+        }
+        let run = store.root;
+        if let Some(root) = root_around(&run) {
+            return Self::open(root);
+        }
+        // Pages address a run by its last two names.
+        let root = run.ancestors().take(3).last().unwrap_or(&run).to_owned();
+        Ok(Store { overviews: Arc::new(Mutex::new(Overviews::of(&root))), root, only: Some(run) })
     }
 
     /// The store's directory.
@@ -95,12 +124,14 @@ impl Store {
         &self.root
     }
 
-    /// The absolute path of a path in the store, with every symbolic link resolved.
+    /// The absolute path of a path in the store, with every symbolic link resolved. It is in a run,
+    /// is a directory above one, or is a file of the latest sweep.
     ///
     /// # Errors
     ///
     /// [`Refusal::Outside`] for a path that is not inside the store, whether it exists or not;
-    /// links within the store, such as `latest`, are followed.
+    /// links within the store, such as `latest`, are followed. [`Refusal::Missing`] for any other
+    /// path.
     pub fn resolve(&self, relative: &str) -> Result<PathBuf, Refusal> {
         let path = Path::new(relative);
         if path
@@ -110,17 +141,65 @@ impl Store {
             return Err(Refusal::Outside);
         }
         let resolved = system::canonical(&self.root.join(path)).map_err(|_| Refusal::Missing)?;
-        if resolved.starts_with(&self.root) { Ok(resolved) } else { Err(Refusal::Outside) }
+        if !resolved.starts_with(&self.root) {
+            return Err(Refusal::Outside);
+        }
+        if self.shows(&resolved) { Ok(resolved) } else { Err(Refusal::Missing) }
+    }
+
+    /// The run at a path in the store, which may be a link such as `latest`.
+    ///
+    /// # Errors
+    ///
+    /// As [`resolve`](Self::resolve).
+    pub(crate) fn run(&self, relative: &str) -> Result<RunPath, Refusal> {
+        self.run_at(&self.resolve(relative)?).ok_or(Refusal::Missing)
+    }
+
+    /// Whether [`resolve`](Self::resolve) may return this path, which has no links.
+    pub(crate) fn shows(&self, path: &Path) -> bool {
+        if path == self.root || path.ancestors().any(|it| self.run_at(it).is_some()) {
+            return true;
+        }
+        if path.parent() != Some(&self.root) {
+            return false;
+        }
+        if SWEEP_FILES.iter().any(|name| path.ends_with(name)) {
+            return self.only.is_none() && has_links(&self.root);
+        }
+        self.runs_in(path).next().is_some()
+    }
+
+    /// The run in a directory whose path has no links. Every listed, served or deleted run comes
+    /// from here.
+    fn run_at(&self, directory: &Path) -> Option<RunPath> {
+        let relative = directory.strip_prefix(&self.root).ok()?.to_str()?;
+        let is_shown = match &self.only {
+            Some(only) => only == directory,
+            None => {
+                let names = Vec::from_iter(relative.split('/'));
+                names.len() == 2 && !names.iter().any(|name| name.starts_with('.'))
+            }
+        };
+        let run = RunPath { relative: relative.to_owned(), directory: directory.to_owned() };
+        (is_shown && is_run(directory)).then_some(run)
+    }
+
+    /// The runs in the directory of a workload.
+    fn runs_in(&self, workload: &Path) -> impl Iterator<Item = RunPath> {
+        // A run has directories that look like runs, such as `without-faults`.
+        let candidates = if is_run(workload) { Vec::new() } else { directories(workload) };
+        candidates.into_iter().filter_map(|directory| self.run_at(&directory))
     }
 
     /// All runs, the newest first. Links are left out, since their targets are listed.
     pub fn runs(&self) -> Vec<RunPath> {
+        if let Some(only) = &self.only {
+            return Vec::from_iter(self.run_at(only));
+        }
         let mut runs = Vec::new();
         for workload in directories(&self.root) {
-            for run in directories(&self.root.join(&workload)) {
-                let relative = format!("{workload}/{run}");
-                runs.push(RunPath { directory: self.root.join(&relative), relative });
-            }
+            runs.extend(self.runs_in(&workload));
         }
         // A run's directory is named after its start, in a format that sorts by time.
         runs.sort_by(|left, right| right.directory.file_name().cmp(&left.directory.file_name()));
@@ -145,7 +224,8 @@ impl Store {
     /// The run is first hidden by a rename, so that no reader finds it half deleted.
     ///
     /// # Errors
-    /// [`DeleteError`]. A run in progress is never touched, nor anything behind a link.
+    /// [`DeleteError`]. A run in progress is never touched, nor anything behind a link. Neither is
+    /// a directory with a name of the user's choice, which may have other files beside a run's.
     pub fn delete(&self, run: &RunPath) -> Result<(), DeleteError> {
         let (Some(workload), Some(name)) = (run.directory.parent(), run.directory.file_name())
         else {
@@ -158,6 +238,10 @@ impl Store {
         {
             return Err(DeleteError::Link);
         }
+        if self.run_at(&run.directory).is_none() || !has_time_as_name(&run.directory) {
+            let reason = "it is not a run with its original name, so delete it yourself";
+            return Err(io::Error::new(io::ErrorKind::InvalidInput, reason).into());
+        }
         if is_under_way(&run.directory) || has_just_begun(&run.directory) {
             return Err(DeleteError::UnderWay);
         }
@@ -165,20 +249,21 @@ impl Store {
         hidden.push(name);
         let hidden = workload.join(hidden);
         fs::rename(&run.directory, &hidden)?;
-        self.repair_links(workload)?;
+        if self.only.is_none() {
+            self.repair_links(workload)?;
+        }
         Ok(ignore_missing(fs::remove_dir_all(hidden))?)
     }
 
     /// Removes the remains of interrupted deletions.
     fn delete_remains(&self) {
         for workload in directories(&self.root) {
-            let workload = self.root.join(workload);
-            let entries = fs::read_dir(&workload).into_iter().flatten().flatten();
-            for entry in
-                entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(DELETED))
-            {
-                // Another process may be deleting it.
-                let _ = fs::remove_dir_all(entry.path());
+            for entry in fs::read_dir(&workload).into_iter().flatten().flatten() {
+                let name = entry.file_name();
+                if name.to_string_lossy().strip_prefix(DELETED).is_some_and(begins_with_time) {
+                    // Another process may be deleting it.
+                    let _ = fs::remove_dir_all(entry.path());
+                }
             }
         }
     }
@@ -186,8 +271,7 @@ impl Store {
     /// Points `latest` and `current` to the newest remaining run, if their target is gone.
     fn repair_links(&self, workload: &Path) -> io::Result<()> {
         for link in [self.root.join("latest"), self.root.join("current"), workload.join("latest")] {
-            let is_link = fs::symlink_metadata(&link).is_ok_and(|metadata| metadata.is_symlink());
-            if !is_link || link.exists() {
+            if !is_link_to_run(&link) || link.exists() {
                 continue;
             }
             let is_current = link.ends_with("current");
@@ -214,6 +298,21 @@ impl RunPath {
     pub fn size_bytes(&self) -> u64 {
         size_bytes(&self.directory)
     }
+}
+
+/// The store that contains a run. A run that was copied elsewhere has none.
+pub(crate) fn root_around(run: &Path) -> Option<&Path> {
+    run.ancestors().nth(2).filter(|root| has_links(root))
+}
+
+/// Whether a directory has the links of a store.
+fn has_links(root: &Path) -> bool {
+    ["current", "latest"].iter().any(|name| is_link_to_run(&root.join(name)))
+}
+
+/// Whether it is a link to a run, which may have been deleted.
+fn is_link_to_run(link: &Path) -> bool {
+    fs::read_link(link).is_ok_and(|target| has_time_as_name(&target))
 }
 
 /// Treats a removal as successful if another process was faster.
@@ -244,14 +343,14 @@ fn has_just_begun(directory: &Path) -> bool {
         .is_some_and(|time| clock::time_of_day().duration_since(time).unsigned_abs() < STARTUP_TIME)
 }
 
-/// The names of the directories in a directory, sorted; hidden ones and links are left out.
-fn directories(path: &Path) -> Vec<String> {
+/// The directories in a directory, sorted; hidden ones and links are left out.
+fn directories(path: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(path).into_iter().flatten().flatten();
     let directories = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
-    let names = directories.filter_map(|entry| entry.file_name().into_string().ok());
-    let mut names: Vec<String> = names.filter(|name| !name.starts_with('.')).collect();
-    names.sort();
-    names
+    let visible = directories.filter(|it| !it.file_name().as_encoded_bytes().starts_with(b"."));
+    let mut paths = Vec::from_iter(visible.map(|entry| entry.path()));
+    paths.sort();
+    paths
 }
 
 #[cfg(test)]

@@ -41,6 +41,7 @@ use super::pictures::ink::Ink;
 use super::pictures::plots::PLOTS;
 use super::why;
 use crate::store::related::Related;
+use crate::store::root_around;
 use crate::store::run_directory::manifest::RunFile;
 use crate::store::run_directory::{files, reading};
 use crate::store::summary::{RunSummary, State};
@@ -191,7 +192,7 @@ impl RunPage {
         RunPage {
             address: encoded(relative),
             path: shell::path(directory),
-            store: directory.ancestors().nth(2).map(shell::path).filter(|store| store != "store"),
+            store: root_around(directory).map(shell::path).filter(|store| store != "store"),
             title: title::title(&summary.clone().into(), &related),
             related,
             facts: facts(&summary),

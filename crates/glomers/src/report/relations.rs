@@ -12,14 +12,11 @@ use super::findings::{self, Finding};
 use super::page::title::{test_name, title};
 use super::page::{one_file, style_sheet};
 use crate::platform::atomic_file;
-use crate::store::Store;
 use crate::store::related::{Related, Sweep};
 use crate::store::run_directory::files;
 use crate::store::run_directory::manifest::{NodeProgram, RunFile};
 use crate::store::summary::RunSummary;
-
-/// The page of a sweep, in the directory of each run that it stored, or in the store.
-const SWEEP_PAGE: &str = "sweep.html";
+use crate::store::{SWEEP_PAGE, Store};
 
 #[derive(Template)]
 #[template(path = "sweep.html")]

@@ -42,7 +42,7 @@ use axum::routing::get;
 use tokio::net::TcpListener;
 
 use crate::platform::signals;
-use crate::store::{Refusal, RunPath, Store};
+use crate::store::{Refusal, Store};
 
 /// Why no pages are served.
 #[derive(Debug, thiserror::Error)]
@@ -78,7 +78,8 @@ pub enum ServeError {
 }
 
 /// Serves the runs of a store until the process is interrupted. `ready` gets the address once the
-/// server answers; with port 0 the system chooses the port.
+/// server answers; with port 0 the system chooses the port. If `store` is a run, this serves the
+/// store around it, or else only that run.
 ///
 /// Requests must name this server by an address, by `localhost`, or by one of `allowed_hosts`.
 /// Otherwise a web page could reach the store by pointing its own host name at this machine (DNS
@@ -93,7 +94,7 @@ pub fn serve(
     allowed_hosts: Vec<String>,
     ready: impl FnOnce(SocketAddr),
 ) -> Result<(), ServeError> {
-    let store = Store::open(store)
+    let store = Store::open_around(store)
         .map_err(|source| ServeError::Store { path: store.to_owned(), source })?;
     listen(router(store, allowed_hosts), address, ready)
 }
@@ -257,6 +258,8 @@ enum Failure {
     Foreign,
     #[error("The run is in progress. Stop it before you delete it.")]
     UnderWay,
+    #[error("The run is not deleted: {0}.")]
+    Undeleted(std::io::Error),
     #[error("The file {what}: {0}.",
         what = if is_refused(.0) { "is not shown" } else { "could not be read" })]
     Io(#[from] std::io::Error),
@@ -286,8 +289,8 @@ impl IntoResponse for Failure {
             Self::Host(_) => StatusCode::MISDIRECTED_REQUEST,
             Self::Busy => StatusCode::SERVICE_UNAVAILABLE,
             Self::UnderWay => StatusCode::CONFLICT,
-            Self::Io(error) if is_refused(error) => StatusCode::FORBIDDEN,
-            Self::Io(_) | Self::Page(_) => StatusCode::INTERNAL_SERVER_ERROR,
+            Self::Io(error) | Self::Undeleted(error) if is_refused(error) => StatusCode::FORBIDDEN,
+            Self::Io(_) | Self::Undeleted(_) | Self::Page(_) => StatusCode::INTERNAL_SERVER_ERROR,
         };
         let sentence = self.to_string();
         match pages::message(&sentence) {
@@ -299,12 +302,6 @@ impl IntoResponse for Failure {
 
 fn html(page: &impl Template) -> Reply {
     Ok(Html(page.render()?).into_response())
-}
-
-/// The listed run at a path, which may be a link such as `latest`.
-fn find_run(store: &Store, path: &str) -> Result<RunPath, Failure> {
-    let directory = store.resolve(path)?;
-    store.runs().into_iter().find(|run| run.directory == directory).ok_or(Failure::Missing)
 }
 
 /// Runs code that reads files on a thread where it does not block other requests.

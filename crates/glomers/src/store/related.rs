@@ -9,6 +9,7 @@ use glomers_workbench::diagnosis::trail::Step;
 use glomers_workbench::internal::{CaseTable, Doubt, Effects, Grid};
 use serde::{Deserialize, Serialize};
 
+use super::run_directory::evidence::is_run;
 use super::run_directory::{reading, start_of};
 use crate::platform::atomic_file;
 
@@ -108,7 +109,7 @@ impl Related {
             of_groups.chain(cases.rows.iter_mut().map(|row| &mut row.run))
         });
         for run in runs.chain([&mut related.original, &mut related.shrunk]) {
-            run.take_if(|name| !sibling(directory, name).is_some_and(|path| path.is_dir()));
+            run.take_if(|name| !sibling(directory, name).is_some_and(|path| is_run(&path)));
         }
         related
     }

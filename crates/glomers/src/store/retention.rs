@@ -59,7 +59,7 @@ impl Retention {
 
     /// The runs of a store to delete, the newest first. Runs in progress and runs that began at
     /// `kept_from` or later are kept, but count toward the limits. A directory that is not named
-    /// like a run, such as one of Maelstrom's, is left alone.
+    /// like a run, such as a renamed one, is left alone.
     ///
     /// With a limit on the size, this visits every file of the store.
     pub fn expired(

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::platform::atomic_file;
 
-const FILE: &str = "rows.json";
+pub(super) const FILE: &str = "rows.json";
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct LatestRows {

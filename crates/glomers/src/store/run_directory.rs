@@ -16,6 +16,7 @@
 //! are written first, then the history and the pictures.
 
 pub mod archive;
+pub(crate) mod evidence;
 pub(crate) mod facts;
 pub mod journal;
 pub(crate) mod log;

@@ -10,6 +10,7 @@ fn no_path_leads_out_of_the_store() {
     fs::write(outside.path().join("secret"), "secret").unwrap();
     let root = outside.path().join("store");
     fs::create_dir_all(root.join("echo/1")).unwrap();
+    fs::write(root.join("echo/1").join(files::JOURNAL), "").unwrap();
     symlink(outside.path().join("secret"), root.join("echo/1/link")).unwrap();
     symlink(outside.path(), root.join("up")).unwrap();
     symlink("echo/1", root.join("latest")).unwrap();
@@ -140,8 +141,55 @@ fn retention_keeps_the_newest_runs_and_those_of_this_command() {
 
     let pruned = prune(&store, Retention { max_runs: Some(1), ..none }.expired(&store, now, None));
     assert_eq!((pruned.deleted.len(), pruned.failed.len()), (2, 0));
-    assert_eq!(store.runs().len(), 2, "one run, and the notes");
+    assert_eq!(names(store.runs()), RUNS[..1]);
+    assert!(root.path().join("notes/by hand").exists());
     assert!(!root.path().join("echo/.deleted-20261101T000000.000Z").exists());
+}
+
+#[test]
+fn only_runs_are_listed_resolved_and_deleted() {
+    let (root, store) = store_with(&RUNS[..1]);
+    let others = [
+        "rows.json",
+        "notes/by hand/list.txt",
+        "notes/.deleted-drafts/list.txt",
+        "backups/20200101T000000.000Z/dump.sql",
+        "lin-kv/notes.txt",
+    ];
+    for other in others.map(|other| root.path().join(other)) {
+        fs::create_dir_all(other.parent().unwrap()).unwrap();
+        fs::write(other, "private").unwrap();
+    }
+    symlink("../../notes", root.path().join(RUNS[0]).join("link")).unwrap();
+    symlink("unmounted", root.path().join("current")).unwrap();
+    assert_eq!(names(store.runs()), RUNS[..1]);
+    for path in others.into_iter().chain(["notes", &format!("{}/link", RUNS[0])]) {
+        assert_eq!(store.resolve(path), Err(Refusal::Missing), "{path}");
+    }
+
+    // A run was unpacked among other files.
+    fs::write(root.path().join("notes/by hand").join(files::JOURNAL), "").unwrap();
+    for relative in ["backups/20200101T000000.000Z", "notes/by hand"] {
+        let run = RunPath { relative: relative.to_owned(), directory: store.root().join(relative) };
+        assert!(matches!(store.delete(&run), Err(DeleteError::Io(_))), "{relative}");
+    }
+    let everything = Retention { max_runs: Some(0), ..Retention::default() };
+    let pruned = prune(&store, everything.expired(&store, clock::time_of_day(), None));
+    assert_eq!((pruned.deleted.len(), pruned.failed.len()), (1, 0));
+    assert!(others.iter().all(|other| root.path().join(other).exists()));
+    assert!(root.path().join("current").is_symlink());
+}
+
+#[test]
+fn a_run_opens_with_its_neighbors_only_in_a_store() {
+    let (root, _) = store_with(&RUNS);
+    let alone = Store::open_around(&root.path().join(RUNS[1])).unwrap();
+    assert_eq!(names(alone.runs()), [RUNS[1]]);
+    for other in [RUNS[0], RUNS[2], "lin-kv"] {
+        assert_eq!(alone.resolve(other), Err(Refusal::Missing), "{other}");
+    }
+    symlink(RUNS[1], root.path().join("latest")).unwrap();
+    assert_eq!(names(Store::open_around(&root.path().join("latest")).unwrap().runs()), RUNS);
 }
 
 #[test]

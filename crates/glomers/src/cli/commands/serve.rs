@@ -13,7 +13,6 @@ use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::bar::SignOfLife;
 use crate::cli::terminal::output;
-use crate::platform::system;
 use crate::store::run_directory::archive;
 use crate::text::shell;
 
@@ -64,12 +63,8 @@ impl ServeArguments {
             let refused = |expected| CliError::Arguments(format!("{text:?} is not {expected}."));
             match Word::of(text) {
                 Word::Number => self.listen.port = text.parse().map_err(|_| refused("a port"))?,
-                Word::Path(PathKind::Store | PathKind::Directory) => self.store.path = text.into(),
-                // A run is two levels below its store.
-                Word::Path(PathKind::Run) => {
-                    let run = system::canonical(Path::new(text)).unwrap_or_default();
-                    let store = run.ancestors().nth(2).ok_or_else(|| refused("in a store"))?;
-                    self.store.path = store.to_owned();
+                Word::Path(PathKind::Store | PathKind::Run | PathKind::Directory) => {
+                    self.store.path = text.into();
                 }
                 _ if archive.is_none() => archive = Some(text.into()),
                 _ => return Err(refused("a port or a store, and only one zip file can be shown")),
@@ -154,7 +149,7 @@ mod tests {
         };
         assert_eq!(read(Path::new("9000")), Some((9000, "store".into(), None)));
         assert_eq!(read(&store), Some((8080, store.clone(), None)));
-        assert_eq!(read(&run), Some((8080, store.clone(), None)));
+        assert_eq!(read(&run), Some((8080, run.clone(), None)));
         assert_eq!(read(Path::new("a.zip")), Some((8080, "store".into(), Some("a.zip".into()))));
         assert_eq!(read(Path::new("70000")), None);
     }

@@ -7,7 +7,7 @@ use axum::extract::{Query, State};
 use glomers_check::Operation;
 use serde::Deserialize;
 
-use super::{Failure, Reply, StoreState, blocking, find_run, html};
+use super::{Failure, Reply, StoreState, blocking, html};
 use crate::report::escape::shortened;
 use crate::report::page::address::encoded;
 use crate::report::pictures::axis::grouped;
@@ -63,7 +63,7 @@ enum Difference {
 
 impl Comparison {
     fn read(store: &Store, pair: &Pair) -> Result<Self, Failure> {
-        let find = |path: &str| find_run(store, path.trim_matches('/'));
+        let find = |path: &str| store.run(path.trim_matches('/'));
         let runs = [find(&pair.a)?, find(&pair.b)?];
         let [left, right] = runs.each_ref().map(|run| RunSummary::read(&run.directory));
         let shown = |run: &RunPath, summary: &RunSummary| Run {

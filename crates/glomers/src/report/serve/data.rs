@@ -49,7 +49,7 @@ const DAMAGE_HEADER: HeaderName = HeaderName::from_static("x-journal-damage");
 pub(super) async fn columns(State(store): StoreState, Path(path): Path<String>) -> Reply {
     let _permit = READING.acquire().await.expect("the semaphore is never closed");
     blocking(move || {
-        let bytes = read_columns(&Journal::open(&store.resolve(&path)?)?).encode();
+        let bytes = read_columns(&Journal::open(&store.run(&path)?.directory)?).encode();
         Ok(([(header::CONTENT_TYPE, "application/octet-stream")], bytes).into_response())
     })
     .await
@@ -59,7 +59,7 @@ pub(super) async fn columns(State(store): StoreState, Path(path): Path<String>) 
 pub(super) async fn rows(State(store): StoreState, Path(path): Path<String>) -> Reply {
     let _permit = READING.acquire().await.expect("the semaphore is never closed");
     blocking(move || {
-        let directory = store.resolve(&path)?;
+        let directory = store.run(&path)?.directory;
         let text = PageRows::of(&directory, &RunSummary::read(&directory)).encode_all()?;
         Ok(([(header::CONTENT_TYPE, "text/plain; charset=utf-8")], text).into_response())
     })
@@ -83,7 +83,7 @@ pub(super) async fn history(
 ) -> Reply {
     let _permit = READING.acquire().await.expect("the semaphore is never closed");
     blocking(move || {
-        let journal = Journal::open(&store.resolve(&path)?)?;
+        let journal = Journal::open(&store.run(&path)?.directory)?;
         let (lines, damage) = journal.read(|journal| history_lines(journal, format.values));
         let damage =
             damage.map(|damage| [(DAMAGE_HEADER, damage.to_string().escape_default().to_string())]);
@@ -130,7 +130,7 @@ pub(super) async fn detail(
 ) -> Reply {
     let _permit = READING.acquire().await.expect("the semaphore is never closed");
     blocking(move || {
-        let directory = store.resolve(&path)?;
+        let directory = store.run(&path)?.directory;
         let journal = Journal::open(&directory)?;
         let found = match wanted {
             Wanted { finding: Some(number), .. } => {

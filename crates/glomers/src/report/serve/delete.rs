@@ -44,7 +44,7 @@ pub(super) async fn run(
         store.delete(&run).map_err(|error| match error {
             DeleteError::UnderWay => Failure::UnderWay,
             DeleteError::Link => Failure::Outside,
-            DeleteError::Io(error) => Failure::Io(error),
+            DeleteError::Io(error) => Failure::Undeleted(error),
         })?;
         Ok(Redirect::to("/").into_response())
     })

@@ -14,6 +14,7 @@ use zip::ZipWriter;
 use zip::write::SimpleFileOptions;
 
 use super::{Failure, Reply, Sharing, StoreState, blocking, file_type, pages};
+use crate::store::Store;
 use crate::store::run_directory::{files, reading};
 
 /// How much of a file is sent at once, in bytes.
@@ -34,7 +35,7 @@ const DRAWING_POLICY: &str =
 pub(super) async fn file(State(store): StoreState, Path(path): Path<String>) -> Reply {
     let resolved = store.resolve(&path)?;
     if resolved.is_dir() {
-        return blocking(move || pages::directory_page(&path, &resolved)).await;
+        return blocking(move || pages::directory_page(&store, &path, &resolved)).await;
     }
     let name = resolved.file_name().unwrap_or_default().to_string_lossy().into_owned();
     let source =
@@ -73,7 +74,7 @@ pub(super) async fn archive(
     let name = top.replace(|next| !is_safe(next), "_");
     tokio::task::spawn_blocking(move || {
         let out = Chunks { sender: sender.clone(), buffer: Vec::new() };
-        if let Err(error) = pack(&directory, &top, sharing, out) {
+        if let Err(error) = pack(&store, &directory, &top, sharing, out) {
             // The reader notices that the transfer is cut off. If the reader has gone, sending
             // fails, which does not matter.
             let _ = sender.blocking_send(Err(error));
@@ -88,14 +89,21 @@ pub(super) async fn archive(
     Ok((headers, Body::from_stream(chunks)).into_response())
 }
 
-/// Writes an archive of a directory. Links are left out: they may lead anywhere.
-fn pack(directory: &FilePath, top: &str, sharing: Sharing, out: Chunks) -> io::Result<()> {
+/// Writes an archive of what a store shows of a directory. Links are left out: they may lead anywhere.
+fn pack(
+    store: &Store,
+    directory: &FilePath,
+    top: &str,
+    sharing: Sharing,
+    out: Chunks,
+) -> io::Result<()> {
     let mut archive = ZipWriter::new_stream(out);
     let options = SimpleFileOptions::default().large_file(true);
     let mut directories: Vec<(PathBuf, String)> = vec![(directory.to_owned(), top.to_owned())];
     while let Some((directory, name)) = directories.pop() {
         let mut entries: Vec<std::fs::DirEntry> =
             std::fs::read_dir(directory)?.collect::<io::Result<_>>()?;
+        entries.retain(|entry| store.shows(&entry.path()));
         entries.sort_by_key(std::fs::DirEntry::file_name);
         for entry in entries {
             let name = format!("{name}/{}", entry.file_name().to_string_lossy());

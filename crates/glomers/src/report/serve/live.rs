@@ -20,10 +20,7 @@ pub(super) async fn events(
     State(store): StoreState,
     Path(path): Path<String>,
 ) -> Result<Sse<impl Stream<Item = Result<Event, Infallible>>>, Failure> {
-    let directory = store.resolve(&path)?;
-    if !directory.is_dir() {
-        return Err(Failure::Missing);
-    }
+    let directory = store.run(&path)?.directory;
     Ok(Sse::new(stream::unfold(Some((directory, 0)), next)))
 }
 

@@ -13,6 +13,7 @@ use super::{Failure, Reply, StoreState, blocking, file_type, html};
 use crate::report::page::address::{encoded, join};
 use crate::report::page::style_sheet;
 use crate::report::pictures::axis::grouped;
+use crate::store::Store;
 use crate::store::run_directory::reading;
 use crate::text::size;
 
@@ -24,7 +25,7 @@ const MAX_COUNTED: u64 = 256 << 20;
 
 /// The store itself as a directory.
 pub(super) async fn top_directory(State(store): StoreState) -> Reply {
-    blocking(move || directory_page("", &store.resolve(".")?)).await
+    blocking(move || directory_page(&store, "", store.root())).await
 }
 
 /// A text file with line numbers. A large file is cut to its end.
@@ -56,7 +57,7 @@ pub(super) fn message(sentence: &str) -> Result<String, askama::Error> {
 }
 
 /// A directory's page; `path` is relative to the store.
-pub(super) fn directory_page(path: &str, directory: &FilePath) -> Reply {
+pub(super) fn directory_page(store: &Store, path: &str, directory: &FilePath) -> Reply {
     let mut entries: Vec<Entry> = Vec::new();
     for entry in std::fs::read_dir(directory)? {
         let entry = entry?;
@@ -64,6 +65,9 @@ pub(super) fn directory_page(path: &str, directory: &FilePath) -> Reply {
         let (Ok(name), Ok(metadata)) = (entry.file_name().into_string(), entry.metadata()) else {
             continue;
         };
+        if store.resolve(&join(path, &name)).is_err() {
+            continue;
+        }
         let size = if metadata.is_file() { size(metadata.len()) } else { String::new() };
         let address = encoded(&join(path, &name));
         let (is_directory, is_text) = (metadata.is_dir(), file_type::is_text(&name));

@@ -5,9 +5,7 @@ use axum::extract::{Path, Query, State};
 use axum::http::header;
 use axum::response::{Html, IntoResponse, Redirect};
 
-use super::{
-    Failure, PAGE_POLICY, Reply, SCRIPT_POLICY, Sharing, StoreState, blocking, find_run, html,
-};
+use super::{Failure, PAGE_POLICY, Reply, SCRIPT_POLICY, Sharing, StoreState, blocking, html};
 use crate::report::page::address::encoded;
 use crate::report::page::one_file::ReportError;
 use crate::report::page::{RunPage, one_file};
@@ -18,7 +16,7 @@ use crate::store::related::Related;
 /// One run. A link to a run, such as `latest`, redirects to it.
 pub(super) async fn page(State(store): StoreState, Path(path): Path<String>) -> Reply {
     blocking(move || {
-        let run = find_run(&store, path.trim_end_matches('/'))?;
+        let run = store.run(path.trim_end_matches('/'))?;
         if run.relative != path {
             let address = format!("/runs/{}", encoded(&run.relative));
             return Ok(Redirect::temporary(&address).into_response());
@@ -34,7 +32,7 @@ pub(super) async fn page(State(store): StoreState, Path(path): Path<String>) -> 
 /// The sweep that stored a run.
 pub(super) async fn sweep(State(store): StoreState, Path(path): Path<String>) -> Reply {
     blocking(move || {
-        let run = find_run(&store, &path)?;
+        let run = store.run(&path)?;
         let sweep = Related::read(&run.directory).sweep.ok_or(Failure::Missing)?;
         let workload = run.relative.split('/').next().unwrap_or_default();
         let runs = format!("/runs/{}/", encoded(workload));
@@ -59,7 +57,7 @@ pub(super) async fn download(
 ) -> Reply {
     let _permit = super::data::READING.acquire().await.expect("the semaphore is never closed");
     blocking(move || {
-        let directory = find_run(&store, &path)?.directory;
+        let directory = store.run(&path)?.directory;
         let page =
             one_file::page_with(&directory, sharing.payloads).map_err(|error| match error {
                 ReportError::Read(error) => Failure::Io(error),

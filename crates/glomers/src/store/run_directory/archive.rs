@@ -8,6 +8,7 @@ use std::path::{Component, Path, PathBuf};
 
 use zip::ZipArchive;
 
+use super::evidence::is_run;
 use super::manifest::RunFile;
 use super::{files, reading};
 use crate::platform::scratch::Scratch;
@@ -69,10 +70,10 @@ enum Reason {
     )]
     Bytes(u64),
     #[error(
-        "it contains no run: none of its directories has a {}, {} or {}.",
-        files::RUN,
+        "it contains no run: none of its directories has a {}, a {} or a {} of Glomers.",
+        files::HISTORY_EDN,
         files::JOURNAL,
-        files::HISTORY_EDN
+        files::RUN
     )]
     NoRun,
     #[error("the playground can't unpack zip files.")]
@@ -166,10 +167,8 @@ fn is_plain(path: &Path, max_depth: usize) -> bool {
 
 /// The run directories below a directory, with their names. Runs are not nested.
 fn runs_in(directory: &Path, name: &str) -> io::Result<Vec<(PathBuf, String)>> {
-    let is_run = [files::RUN, files::JOURNAL, files::HISTORY_EDN]
-        .iter()
-        .any(|file| directory.join(file).is_file());
-    if is_run {
+    // `glomers check` needs only a history.
+    if is_run(directory) || directory.join(files::HISTORY_EDN).is_file() {
         return Ok(vec![(directory.to_owned(), name.to_owned())]);
     }
     let mut entries: Vec<fs::DirEntry> = fs::read_dir(directory)?.collect::<io::Result<_>>()?;
@@ -301,7 +300,7 @@ mod tests {
 
     #[test]
     fn other_files_and_archives_without_runs_are_refused() {
-        let (_scratch, path) = archive(&[("a/readme.txt", b"hello")]);
+        let (_scratch, path) = archive(&[("a/readme.txt", b"hello"), ("a/run.json", b"{}")]);
         assert!(unpack(&path).expect_err("no run").to_string().contains("it contains no run"));
         fs::write(&path, "something else").expect("writable");
         assert!(unpack(&path).expect_err("no archive").to_string().contains("not a zip file"));

@@ -80,6 +80,27 @@ async fn no_path_leads_out_of_the_store() {
 }
 
 #[tokio::test]
+async fn a_folder_that_is_not_a_run_is_on_no_page() {
+    let root = store();
+    for folder in ["Documents/notes", "echo/notes"] {
+        std::fs::create_dir_all(root.path().join(folder)).unwrap();
+        std::fs::write(root.path().join(folder).join("list.txt"), "private").unwrap();
+        for page in ["files", "zip", "runs", "rows", "live", "report", "delete"] {
+            let status = get(root.path(), &format!("/{page}/{folder}")).await.status;
+            assert_eq!(status, StatusCode::NOT_FOUND, "/{page}/{folder}");
+        }
+        let status = get(root.path(), &format!("/text/{folder}/list.txt")).await.status;
+        assert_eq!(status, StatusCode::NOT_FOUND);
+    }
+    for path in ["/", "/files", "/files/echo", "/zip/echo.zip"] {
+        let answer = get(root.path(), path).await;
+        let text = String::from_utf8_lossy(&answer.body);
+        assert!(text.contains("echo") && !text.contains("notes"), "{path}");
+        assert!(!text.contains("Documents"), "{path}");
+    }
+}
+
+#[tokio::test]
 async fn a_foreign_host_name_is_refused() {
     let root = store();
     let status = async |host: Option<&str>| {
