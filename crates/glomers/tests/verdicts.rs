@@ -184,20 +184,48 @@ fn a_sweep_that_tested_nothing_is_unknown() {
 
 #[test]
 fn results_are_reused_only_while_the_programs_files_are_unchanged() {
-    let hook =
-        r#"test ! -e "${0%/*}/off" || exit; for part in "${0%/*}"/*.part; do . "$part"; done"#;
+    let hook = r#"test ! -e "${0%/*}/off" || exit; for part in "${0%/*}"/*.part; do . "$part"; done
+        for file in "${0%/*}"/* "${0%/*}/.git/HEAD"; do test -f "$file" || :; done"#;
     for changed in ["hook.sh", "off", "1.part", "2.part"] {
         let Some(sandbox) = project(hook) else { return };
-        sandbox.write("1.part", "");
+        for name in ["1.part", "README.md", "hook.sh~", ".git/HEAD"] {
+            sandbox.write(name, "");
+        }
         let sweep = |seeds| sandbox.glomers(format!("sweep {ECHO} --time-limit 1 {seeds}"));
         sweep("--seeds 0..1 --out a.jsonl").expect_code(0);
-        sandbox.write("notes.txt", "");
+        for unread in ["notes.txt", "README.md", "NEWS.md", ".#1.part", ".git/HEAD"] {
+            sandbox.write(unread, "changed");
+        }
+        fs::remove_file(sandbox.path().join("hook.sh~")).expect("it was written");
         sweep("--seeds 0..2 --out a.jsonl").expect_code(0).expect_said(&["Reused 1 of 2"]);
         sandbox.write(changed, ":");
         sweep("--seeds 0..2 --out a.jsonl").expect_code(254).expect_noted(&["has changed"]);
         sweep("--seeds 2..3 --out b.jsonl");
         sandbox.glomers("merge a.jsonl b.jsonl").expect_code(254);
     }
+}
+
+#[test]
+fn results_are_reused_only_while_the_files_of_the_cluster_are_unchanged() {
+    let Some(sandbox) = project("") else { return };
+    sandbox.write(
+        "app.toml",
+        "version = 4\nvolumes = ['media']\n[host.app]\nrun = 'sleep 99'\nenv-file = '.env'\n\
+         [test]\nrun = 'true'\nenv-file = 'test.env'\n",
+    );
+    let names = [".env", "test.env", "media/a/b"];
+    for name in names {
+        sandbox.write(name, "SAFE=yes");
+    }
+    let sweep = |out| sandbox.glomers(format!("sweep --cluster app.toml --seeds 0..1 --out {out}"));
+    sweep("a.jsonl");
+    for name in names {
+        sandbox.write(name, "SAFE=no");
+        let declared = name.trim_end_matches("/a/b");
+        sweep("a.jsonl").expect_code(254).expect_noted(&[&format!("{declared:?}, which has")]);
+        sandbox.write(name, "SAFE=yes");
+    }
+    sweep("a.jsonl").expect_said(&["Reused 1 of 1"]);
 }
 
 #[test]

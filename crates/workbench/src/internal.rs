@@ -32,7 +32,7 @@ pub use crate::run::replay::triggers::{has_single_fault, with_triggers};
 pub use crate::run::servers::command::TERMINATE;
 pub use crate::run::servers::folders::VOLUMES;
 pub use crate::run::servers::inspection::{
-    Build, build, file_variables, secrets, variable_names, written_secrets,
+    Build, build, file_variables, input_files, secrets, variable_names, written_secrets,
 };
 pub use crate::run::servers::preparation::{observe, prepare_for};
 pub use crate::search::experiment::run_experiment_with;

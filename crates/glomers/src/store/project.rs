@@ -56,8 +56,9 @@ impl Project {
         let here = env::current_dir().unwrap_or_default();
         let (root, subject) = locate(program, &here);
         let relative = |path: &Path| path.strip_prefix(root).unwrap_or(path).to_owned();
-        let fingerprints = |usage| {
-            inputs::among(&used_files::with_use(usage))
+        let fingerprints = |uses: &[Use]| {
+            let used = Vec::from_iter(uses.iter().copied().flat_map(used_files::with_use));
+            inputs::among(&used)
                 .filter(|path| path.to_str().is_some())
                 .filter_map(|path| Some((relative(path), fingerprint(path)?)))
                 .collect()
@@ -66,8 +67,8 @@ impl Project {
             root: root.to_owned(),
             subject: relative(subject),
             run: relative(&system::canonical(run.path()).unwrap_or_default()),
-            programs: fingerprints(Use::Execution),
-            files: fingerprints(Use::Lookup),
+            programs: fingerprints(&[Use::Execution]),
+            files: fingerprints(&[Use::Lookup, Use::Read]),
         };
         serde_json::to_string_pretty(&project)
             .map_or(Ok(()), |text| run.write(files::PROJECT, text + "\n"))

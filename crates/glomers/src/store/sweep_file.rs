@@ -20,7 +20,9 @@ use std::path::{Path, PathBuf};
 
 use glomers_check::Mode;
 use glomers_check::internal::CompactSort;
-use glomers_workbench::internal::{Campaign, Grid, Limits, Roster, Subject, UnfinishedSeed};
+use glomers_workbench::internal::{
+    Campaign, Grid, Limits, Roster, Subject, UnfinishedSeed, input_files,
+};
 use glomers_workbench::plan::Plan;
 use glomers_workbench::search::sweep::{GENERATION, Results, SeedResult};
 use glomers_world::internal::used_files;
@@ -28,7 +30,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-use self::inputs::Inputs;
+use self::inputs::{Inputs, ProjectFiles};
 use self::shard::Shard;
 use super::run_directory::manifest::NodeProgram;
 use crate::platform::system::{self, Locked};
@@ -37,6 +39,8 @@ use crate::platform::system::{self, Locked};
 const FORMAT: u32 = 1;
 /// The key of a test that has the result of its probe.
 const SUBJECT: &str = "subject";
+/// The key of a test that has the hashes of the files which its cluster file names.
+const FILES: &str = "files";
 
 /// Describes the sweep that the following results belong to.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -55,7 +59,7 @@ pub(crate) struct Header {
     /// The command line, word by word.
     pub(crate) argv: Vec<String>,
     /// What is known in advance to determine the result of a seed: the version of Glomers, the
-    /// node's program, the plan, the probe.
+    /// node's program, the files that Glomers reads, the plan, the probe.
     test: Value,
     /// The planned runs, for the page of a merged sweep.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -90,7 +94,10 @@ fn first_format() -> u32 {
 }
 
 /// What determines the runs of a sweep, as far as that is known before its probe.
-pub(crate) struct TestIdentity(Value);
+pub(crate) struct TestIdentity {
+    test: Value,
+    project: ProjectFiles,
+}
 
 impl TestIdentity {
     /// # Errors
@@ -103,17 +110,31 @@ impl TestIdentity {
     ) -> Result<Self, SweepFileError> {
         let content = std::fs::read(&program.program)
             .map_err(|error| SweepFileError::new(&program.program, error))?;
-        Ok(Self(json!({
+        let mut directory = std::path::absolute(program.main_file())
+            .map_err(|error| SweepFileError::new(program.main_file(), error))?;
+        directory.pop();
+        let mut project = ProjectFiles::new(directory, &content);
+        let mut files = BTreeMap::new();
+        if let Some(cluster) = &plan.cluster {
+            for name in input_files(cluster, &plan.nodes) {
+                let hash = project.declare(&cluster.path.with_file_name(&name));
+                files.insert(name, hash);
+            }
+        }
+
+        let test = json!({
             "version": env!("CARGO_PKG_VERSION"),
             "generation": GENERATION,
             "program_sha256": sha256(&content),
             "arguments": program.arguments,
+            FILES: files,
             "compat": mode == Mode::Compat,
             "drawn": limits.swarm,
             // A cluster file counts as the program. Its path may differ between machines.
             "plan": Plan { seed: 0, cluster: None, ..plan.clone() },
             "search": limits,
-        })))
+        });
+        Ok(Self { test, project })
     }
 
     /// The probe of this test, if a file has it. That needs a result, whose inputs show later
@@ -124,7 +145,7 @@ impl TestIdentity {
         // A process that was killed early has left only its header.
         while serde_json::from_str::<SeedResult>(&lines.next()?.ok()?).is_err() {}
         let subject = test.as_object_mut()?.remove(SUBJECT)?;
-        serde_json::from_value(subject).ok().filter(|_| test == self.0)
+        serde_json::from_value(subject).ok().filter(|_| test == self.test)
     }
 }
 
@@ -135,7 +156,7 @@ impl Header {
         seeds: &Range<u64>,
         argv: &[String],
     ) -> Self {
-        let mut test = identity.0.clone();
+        let mut test = identity.test.clone();
         test[SUBJECT] = json!(campaign.subject());
         Self {
             format: FORMAT,
@@ -233,8 +254,8 @@ pub(crate) struct Collected {
     /// The shards whose last header in some file is not marked as unfinished.
     finished: BTreeSet<Shard>,
     inputs: Inputs,
-    /// The directory of the program, if the results must be those of its current files.
-    project: Option<PathBuf>,
+    /// The project, if the results must be those of its current files.
+    project: Option<ProjectFiles>,
     /// The number of unreadable lines, such as the last line of a process that was killed while
     /// writing.
     pub(crate) damaged: u64,
@@ -268,11 +289,11 @@ impl Collected {
             } else if is_finished.is_empty() {
                 return Err(SweepFileError::NoHeader { path: path.to_owned() });
             } else if let Ok(Line { result, inputs }) = serde_json::from_slice(&line) {
-                self.inputs.add(inputs, self.project.as_deref()).map_err(|name| {
+                self.inputs.add(inputs, self.project.as_ref()).map_err(|name| {
                     SweepFileError::OtherTest {
                         path: path.to_owned(),
                         line: number + 1,
-                        difference: format!("the program uses {name:?}, which has changed"),
+                        difference: changed_file(&name),
                     }
                 })?;
                 match result {
@@ -290,13 +311,9 @@ impl Collected {
     /// Adds a header. The error describes how its test differs from the first header's.
     fn add_header(&mut self, header: Header) -> Result<(), String> {
         if let Some(first) = &self.header
-            && let Some(difference) = first_difference("", &first.test, &header.test)
+            && let Some(difference) = difference_of_tests(&first.test, &header.test)
         {
-            let is_same_generation = first.test["generation"] == header.test["generation"];
-            return Err(match is_same_generation {
-                true => difference,
-                false => "the versions of Glomers differ, and so do the runs of their seeds".into(),
-            });
+            return Err(difference);
         }
         self.seeds.push(header.seeds.clone());
         self.shard_counts.extend(header.is_unfinished.then_some(header.shard.count));
@@ -336,7 +353,7 @@ impl Collected {
 pub(crate) struct SweepFile {
     path: PathBuf,
     file: Locked,
-    project: PathBuf,
+    project: ProjectFiles,
     header: Header,
 }
 
@@ -349,7 +366,7 @@ impl SweepFile {
     pub(crate) fn open(
         path: &Path,
         header: Header,
-        program: &NodeProgram,
+        identity: &TestIdentity,
     ) -> Result<(Self, Results), SweepFileError> {
         let error = |error| SweepFileError::new(path, error);
         let file =
@@ -358,8 +375,7 @@ impl SweepFile {
             io::ErrorKind::WouldBlock => SweepFileError::Locked { path: path.to_owned() },
             _ => error(cause),
         })?;
-        let mut project = std::path::absolute(program.main_file()).map_err(error)?;
-        project.pop();
+        let project = identity.project.clone();
         let mut collected = Collected { project: Some(project.clone()), ..Collected::default() };
         let mut file = Self { path: path.to_owned(), file, project, header: header.clone() };
         let length = file.file.metadata().map_err(error)?.len();
@@ -395,7 +411,7 @@ impl SweepFile {
     }
 
     fn write_outcome(&mut self, result: impl Serialize) -> Result<(), SweepFileError> {
-        let inputs = Inputs::of(&used_files::take(), &self.project, &self.path);
+        let inputs = self.project.inputs(&used_files::take(), &self.path);
         let line =
             serde_json::to_string(&Line { result, inputs }).expect("a result serializes to JSON");
         self.write(&line)
@@ -425,6 +441,29 @@ impl SweepFile {
 
 fn sha256(content: &[u8]) -> String {
     Sha256::digest(content).iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+fn changed_file(name: &str) -> String {
+    format!("the program uses {name:?}, which has changed")
+}
+
+/// Describes the most telling difference between two tests.
+fn difference_of_tests(one: &Value, other: &Value) -> Option<String> {
+    let difference = first_difference("", one, other)?;
+    if one["generation"] != other["generation"] {
+        return Some("the versions of Glomers differ, and so do the runs of their seeds".into());
+    }
+    let (Some(files), Some(others)) = (one[FILES].as_object(), other[FILES].as_object()) else {
+        let is_same_version = one[FILES] == other[FILES];
+        return Some(if is_same_version {
+            difference
+        } else {
+            "the versions of Glomers differ".into()
+        });
+    };
+    let mut names = files.keys().chain(others.keys());
+    let changed = names.find(|name| files.get(*name) != others.get(*name));
+    Some(changed.map_or(difference, |name| changed_file(name)))
 }
 
 /// Describes the first difference between two values.

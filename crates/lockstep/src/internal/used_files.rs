@@ -3,27 +3,30 @@
 //! The record is for the whole process, because a result also depends on the programs that prepared
 //! its files. Only programs on a private machine contribute to it.
 
-use std::collections::BTreeMap;
-use std::ffi::OsString;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::{OsStr, OsString};
 use std::mem;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 static RECORD: Mutex<Record> =
-    Mutex::new(Record { uses: BTreeMap::new(), new: Vec::new(), has_all_lookups: false });
+    Mutex::new(Record { uses: BTreeMap::new(), new: BTreeSet::new(), has_all_lookups: false });
 
 struct Record {
     /// The greatest use of each path. Strings compare faster than paths.
     uses: BTreeMap<OsString, Use>,
-    new: Vec<PathBuf>,
+    /// The paths whose use has grown since the last [`take`].
+    new: BTreeSet<OsString>,
     has_all_lookups: bool,
 }
 
 /// What a program has done with a path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Use {
-    /// It has read the file, or only looked for it.
+    /// It has only looked for the file, or queried its status.
     Lookup,
+    /// It has opened the file or the directory for reading.
+    Read,
     /// It has executed the file.
     Execution,
     /// The file is its output.
@@ -44,24 +47,40 @@ pub fn has_all_lookups() -> bool {
 /// Records a use of a path.
 pub fn add(path: &Path, usage: Use) {
     let mut record = lock();
-    if let Some(known) = record.uses.get_mut(path.as_os_str()) {
-        *known = usage.max(*known);
-    } else {
+    let path = key(path);
+    if record.uses.get(path).is_none_or(|known| *known < usage) {
         record.uses.insert(path.into(), usage);
-        record.new.push(path.to_owned());
+        record.new.insert(path.into());
     }
 }
 
-/// The paths that were first used since the last call, whether or not they exist, except outputs.
+/// Records that a program reads a path, if that is a real one which a program has looked up.
+pub fn add_read(path: &Path) {
+    if use_of(path) == Some(Use::Lookup) {
+        add(path, Use::Read);
+    }
+}
+
+/// The greatest use of a path so far.
+pub fn use_of(path: &Path) -> Option<Use> {
+    lock().uses.get(key(path)).copied()
+}
+
+/// The paths whose use has grown since the last call, whether or not they exist, except outputs.
 pub fn take() -> Vec<PathBuf> {
     let mut record = lock();
     let new = mem::take(&mut record.new).into_iter();
-    new.filter(|path| record.uses[path.as_os_str()] != Use::Change).collect()
+    new.filter(|path| record.uses[path] != Use::Change).map(PathBuf::from).collect()
 }
 
 /// All paths whose greatest use is this one, whether or not they exist.
 pub fn with_use(usage: Use) -> Vec<PathBuf> {
     lock().uses.iter().filter(|(_, known)| **known == usage).map(|(path, _)| path.into()).collect()
+}
+
+/// A path without a trailing `/` or `/.`.
+fn key(path: &Path) -> &OsStr {
+    path.components().as_path().as_os_str()
 }
 
 fn lock() -> MutexGuard<'static, Record> {

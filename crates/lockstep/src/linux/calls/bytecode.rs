@@ -9,6 +9,7 @@ use nix::libc;
 
 use super::lookup;
 use crate::internal::fork_lock::spawn;
+use crate::internal::used_files;
 use crate::linux::kernel::{Result, arch};
 use crate::linux::models::handle::key_of;
 use crate::linux::models::machine::bytecode::{self, Module, Stamp};
@@ -31,6 +32,10 @@ pub(super) fn provide(
     file: &Resolved,
 ) -> Result<Option<Vec<u8>>> {
     let Some(module) = Module::of(as_path(&file.visible)) else { return Ok(None) };
+    // Python only queries the status of a source whose bytecode it reads.
+    for source in module.sources() {
+        used_files::add_read(&source);
+    }
     let Some(interpreter) = interpreter(tree, request) else { return Ok(None) };
     if !module.is_plain() {
         // Only its own tool can make it. A fresh checkout would not have it.

@@ -77,6 +77,12 @@ pub(super) fn open(
         tree.notice(Notice::RefusedCall { name });
         return Err(Errno::EACCES.into());
     }
+    if let Some(found) = &found
+        && access != libc::O_WRONLY
+        && flags & (libc::O_PATH | libc::O_TRUNC) == 0
+    {
+        found.record_read();
+    }
     if !is_writing && let Some(pause) = count_query(tree, request, path) {
         return Ok(pause);
     }

@@ -140,7 +140,8 @@ pub(super) fn link(
     old: PathArgument,
     new: PathArgument,
 ) -> Outcome {
-    locate(tree, request, old, Intent::Own)?;
+    // The file may be read under its new name.
+    locate(tree, request, old, Intent::Own)?.inspect(Resolved::record_read);
     change(tree, request, &[new], Part::Name)
 }
 

@@ -77,13 +77,13 @@ impl SweepArguments {
         let (Some(path), Some(identity)) = (&self.out, &test.identity) else {
             return Ok((None, Results::default()));
         };
-        let Settings { program, argv, .. } = &test.settings;
+        let argv = &test.settings.argv;
         let mut header = Header::new(identity, &test.campaign, &self.required_seeds(test), argv);
         (header.shard, header.is_unfinished) = (test.shard, self.budget.is_some());
         let here = std::env::current_dir().unwrap_or_default();
         let cluster = test.plan.cluster.as_ref();
         header.cluster = cluster.map(|it| it.path.strip_prefix(here).unwrap_or(&it.path).into());
-        let (file, results) = SweepFile::open(path, header, program)?;
+        let (file, results) = SweepFile::open(path, header, identity)?;
         Ok((Some(file), results))
     }
 

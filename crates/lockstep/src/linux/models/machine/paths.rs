@@ -94,6 +94,15 @@ pub(crate) struct Resolved {
     pub(crate) is_directory: bool,
 }
 
+impl Resolved {
+    /// Adds a read to the [`used_files`]. The program's own copy has the content of its original.
+    pub(crate) fn record_read(&self) {
+        for path in [&self.real, &self.visible] {
+            used_files::add_read(as_path(path));
+        }
+    }
+}
+
 impl Intent {
     pub(crate) fn is_change(self) -> bool {
         !matches!(self, Intent::Read | Intent::Own)
@@ -174,7 +183,9 @@ impl Paths {
         }
         if *layer != Layer::Kernel {
             let usage = if intent.is_change() { Use::Change } else { Use::Lookup };
-            original.iter().for_each(|path| self.record_use(path, Use::Lookup));
+            // A file that is moved may be read under its new name.
+            let of_original = if intent == Intent::Move { Use::Read } else { Use::Lookup };
+            original.iter().for_each(|path| self.record_use(path, of_original));
             through_link.iter().chain([&real]).for_each(|path| self.record_use(path, usage));
         }
         if *kind == Kind::Missing && intent == Intent::Read {
