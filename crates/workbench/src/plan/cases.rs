@@ -3,6 +3,7 @@
 mod assertion;
 mod cause;
 mod data;
+pub(crate) mod data_name;
 mod hints;
 mod ruling;
 #[cfg(test)]

@@ -6,7 +6,7 @@ use glomers_node::Time;
 
 use crate::executor::{ExecuteError, Executor};
 use crate::plan::Plan;
-use crate::plan::cases::CaseVerdict;
+use crate::plan::cases::{CaseVerdict, data_name};
 use crate::plan::cluster_file::accepted::{Accepted, Tracing};
 use crate::run::CheckedPlan;
 use crate::search::judge::{Baselines, Run, judge_plan};
@@ -67,7 +67,7 @@ fn without_other_effects(
     let mut first = None;
     for case in result.cases.iter().filter(|case| case.counts() && case.message.is_empty()) {
         let Some(effect) = case.effect() else { continue };
-        if !names.iter().all(|kept| effect.names().any(|name| name == *kept)) {
+        if !names.iter().all(|kept| effect.names().any(|name| data_name::matches(&name, kept))) {
             entries.push(Accepted::of_failures(&[(case, &case.template())], CaseVerdict::Review));
             first = first.or(effect.differences.first().map(ToString::to_string));
         }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use toml::Spanned;
 
 use crate::plan::cases::{
-    Assertion, CaseResult, CaseVerdict, Cause, Effect, Extent, Reason, Template,
+    Assertion, CaseResult, CaseVerdict, Cause, Effect, Extent, Reason, Template, data_name,
 };
 use crate::plan::document::Mistake;
 use crate::plan::suite::aliases;
@@ -113,7 +113,7 @@ impl Accepted {
     /// Whether it declares a table or a field harmless, by its name or that of a parent: `queue`
     /// covers both `queue.size` and `queue:failed`.
     pub fn covers_data(&self, name: &str) -> bool {
-        let rest = self.data.as_deref().and_then(|own| name.strip_prefix(own));
+        let rest = self.data.as_deref().and_then(|own| data_name::strip_prefix(name, own));
         rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', ':']))
     }
 
@@ -259,9 +259,10 @@ impl AcceptedEffect {
         let is_same_outcome = (&self.operation, self.extent, self.is_acknowledged)
             == (&effect.operation, effect.extent, effect.breaks_promise());
         if !self.data.is_empty() {
+            let is_listed = |name: &str| self.data.iter().any(|it| data_name::matches(name, it));
             return is_same_outcome
                 && !effect.differences.is_empty()
-                && effect.names().all(|name| self.data.contains(&name));
+                && effect.names().all(|name| is_listed(&name));
         }
 
         // Earlier versions saw only commits, and named the effect of a worker or a library after

@@ -2,14 +2,21 @@
 //!
 //! The guide's commands print JSON after a table's name, a JSON array for each key, or `INSERT`
 //! statements. The fields of any other line are its words.
+//!
+//! Only tables and columns have names. The fields of a hash and the keys of a JSON value are data:
+//! they are compared like columns, but findings have only their [digests](data_name).
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
+use crate::plan::cases::data_name;
+
 /// The field that has the whole key, of which the table is only the pattern.
 const KEY: &str = "key";
 const VALUE: &str = "value";
+/// It precedes each part of a field's path that is data.
+const DATA: char = '\0';
 /// A UUID or a hash has at least this many hexadecimal digits.
 const MIN_HEX_DIGITS: usize = 16;
 
@@ -57,7 +64,7 @@ impl Record {
         };
         match value {
             Value::Object(entries) if !entries.is_empty() => {
-                entries.iter().for_each(|(name, value)| self.add(&child(name), value));
+                entries.iter().for_each(|(name, value)| self.add(&child(&as_data(name)), value));
             }
             Value::Array(items) if !items.is_empty() => {
                 for (number, item) in (1_usize..).zip(items) {
@@ -79,6 +86,10 @@ impl Record {
     fn set(&mut self, path: &str, text: String) {
         self.fields.insert(if path.is_empty() { VALUE } else { path }.to_owned(), text);
     }
+}
+
+fn as_data(name: &str) -> String {
+    format!("{DATA}{name}")
 }
 
 fn collection(text: &str) -> Option<Value> {
@@ -104,7 +115,9 @@ fn of_key(line: &str) -> Option<Vec<Record>> {
         return Some(items.iter().map(|item| record(&[("", item)])).collect());
     };
     if entries.iter().all(|(name, _)| pattern(name, &BTreeSet::new()) == *name) {
-        return Some(vec![record(&entries)]);
+        let mut record = Record::new(key);
+        entries.iter().for_each(|(name, value)| record.add(&as_data(name), value));
+        return Some(vec![record]);
     }
     let of_entry = |&(name, value)| record(&[("field", &Value::from(name)), ("", value)]);
     Some(entries.iter().map(of_entry).collect())
@@ -127,9 +140,9 @@ fn hash_entry(item: &Value) -> Option<(&str, &Value)> {
 /// A JSON object, which may follow some names. The last of them is its table.
 fn of_json(line: &str) -> Option<Record> {
     let (names, object) = line.split_at(line.find('{')?);
-    let object = collection(object)?;
+    let columns = collection(object)?;
     let mut record = Record::new(words(&names.replace('"', "")).last().map_or("", String::as_str));
-    record.add("", &object);
+    columns.as_object()?.iter().for_each(|(name, value)| record.add(name, value));
     Some(record)
 }
 
@@ -218,12 +231,17 @@ pub(super) fn pattern(key: &str, random_words: &BTreeSet<String>) -> String {
     pattern
 }
 
-/// The path of a field with `*` in place of its identifiers. A position in a line is none.
+/// The path of a field with `*` in place of its identifiers, and digests in place of other data.
+/// A position in a line is neither.
 pub(super) fn pattern_of_field(path: &str) -> String {
-    match path.parse::<usize>() {
-        Ok(_) => path.to_owned(),
-        Err(_) => pattern(path, &BTreeSet::new()),
+    if path.parse::<usize>().is_ok() {
+        return path.to_owned();
     }
+    let path = pattern(path, &BTreeSet::new());
+    let Some((column, data)) = path.split_once(DATA) else { return path };
+    let conceal = |part: &str| if part == "*" { part.to_owned() } else { data_name::digest(part) };
+    let parts = Vec::from_iter(data.replace(DATA, "").split('.').map(conceal));
+    format!("{column}{}", parts.join("."))
 }
 
 fn without_separator(piece: &str, is_text: fn(char) -> bool) -> (&str, &str) {
@@ -244,7 +262,7 @@ mod tests {
         let describe = |Record { table, fields }: Record| {
             let fields = fields.into_iter().filter(|(name, value)| name != KEY || *value != table);
             let fields = fields.map(|(name, value)| format!(" {name}={value}"));
-            format!("{table}:{}", String::from_iter(fields))
+            format!("{table}:{}", String::from_iter(fields).replace(DATA, ""))
         };
         Vec::from_iter(parse(line, "host").into_iter().map(describe)).join("; ")
     }
@@ -267,6 +285,27 @@ mod tests {
             ("note {unclosed", "note: 2={unclosed"),
         ] {
             assert_eq!(parsed(line), expected, "{line}");
+        }
+    }
+
+    #[test]
+    fn only_columns_keep_their_names() {
+        let [ann, org] = ["ann@example", "org"].map(data_name::digest);
+        for (line, expected) in [
+            (r#"["0","hash",[["ann@example.org","1"]]]"#, "DATA"),
+            (r#"["0","hash",[["ann@example.org","1"],["17","2"]]]"#, "field value field value"),
+            (r#"["0","set",["ann@example.org"]]"#, "value"),
+            (r#"["0","sorted",["ann@example.org","1"]]"#, "score value"),
+            (r#"["0","list",["{\"ann@example.org\":1}"]]"#, "DATA"),
+            (r#"["0","stream",[["1-0",["ann@example.org","1"]]]]"#, "1 *.* *.*"),
+            (r#"["0","text","{\"ann@example.org\":[1],\"17\":2}"]"#, "* DATA.*"),
+            (r#"users {"seen": {"ann@example.org": 1}}"#, "seen.DATA"),
+            (r#"INSERT INTO t (seen) VALUES ('{"ann@example.org":1}');"#, "seen.DATA"),
+        ] {
+            let paths = parse(line, "host").into_iter().flat_map(|it| it.fields.into_keys());
+            let names = paths.filter(|path| path != KEY).map(|path| pattern_of_field(&path));
+            let expected = expected.replace("DATA", &format!("{ann}.{org}"));
+            assert_eq!(Vec::from_iter(names).join(" "), expected, "{line}");
         }
     }
 
