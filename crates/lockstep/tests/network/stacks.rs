@@ -130,7 +130,7 @@ fn python_has_lines_of_the_writing_thread_up_to_its_event_loop() {
     within_limit(move || {
         for python in pythons.split(' ') {
             let program = Program::new(python).argument(source("senders.py"));
-            check(&program, "senders.py", &source("senders.py"), 11);
+            check(&program, "senders.py", &source("senders.py"), 12);
         }
     });
 }

@@ -61,6 +61,9 @@ descend(60)  # top
 Resource()
 template = compile("request('write template')", __file__ + ".html", "exec")
 exec(template)  # noqa: S102 # template
+# Line 0 is no line, so the stack ends before this frame.
+unnumbered = (lambda: request("write")).__code__.replace(co_firstlineno=0)
+exec(unnumbered)  # noqa: S102
 
 thread = threading.Thread(target=work, args=["write work"])
 other = threading.Thread(target=time.sleep, args=[5])

@@ -311,6 +311,7 @@ mod tests {
             ("Error Trace:\tsuite.go:3\n\t\ta_test.go:7\nError:\t/b.go:1", "a_test.go:7"),
             ("thread 'a' panicked at src/a.rs:3:5:\n  at b.rs:1", "src/a.rs:3"),
             ("Error: x\n    at f (node:net:1:2)\n    at g (node:net:3:4)", "node:net:1 f"),
+            ("Error: x\n    at f (file:///a%20b/%C3%A4.mjs:1:2)", "/a b/ä.mjs:1 f"),
             ("late\n  at 12:30\n  at least 2\nuser.balance:20: 2", ""),
         ] {
             let frames = printed_frames(&Vec::from_iter(text.lines()));

@@ -27,6 +27,8 @@ pub(crate) struct Binary {
     namespace: Namespace,
     /// The address of its first Go function.
     go_text: Option<u64>,
+    /// The result of [`GoTable::function_data`].
+    go_data: OnceLock<Option<u64>>,
     pub(super) frames: Option<FrameTable>,
     pub(super) runtime: Option<&'static str>,
     functions: OnceLock<Vec<Function>>,
@@ -39,8 +41,8 @@ pub(crate) struct Binary {
 #[derive(Debug, Default)]
 pub(super) struct Calls {
     pub(super) frames: Vec<Frame>,
-    /// Whether they end at a [dispatcher](is_dispatcher).
-    pub(super) is_dispatched: bool,
+    /// Whether they end at a [dispatcher](is_dispatcher), or at a frame that can't be read.
+    pub(super) ends_stack: bool,
 }
 
 /// A function whose bounds its compiler has recorded.
@@ -90,6 +92,7 @@ impl Binary {
             symbols,
             namespace,
             go_text: go.map(|table| table.text),
+            go_data: OnceLock::new(),
             frames: FrameTable::of(&executable),
             runtime,
             functions: OnceLock::new(),
@@ -189,19 +192,34 @@ impl Binary {
     }
 
     fn read_calls(&self, address: u64) -> Calls {
-        let mut calls = Calls { frames: Vec::new(), is_dispatched: self.dispatches_at(address) };
+        let mut calls = Calls { frames: Vec::new(), ends_stack: self.dispatches_at(address) };
         if !self.has_lines() {
             return calls;
         }
         // Go's table is faster to read than DWARF, which `go test` and `go run` also omit.
-        let of_go = self.go_table().and_then(|table| table.lines_at(address));
+        let go_table = self.go_table().filter(|table| table.find(address).is_some());
+        let of_go = go_table.as_ref().and_then(|table| {
+            table.lines_at(address, (*self.go_data.get_or_init(|| table.function_data()))?)
+        });
         for Line { function, source } in of_go.unwrap_or_else(|| self.lines_at(address)) {
             if is_dispatcher(&function) {
-                calls.is_dispatched = true;
+                calls.ends_stack = true;
                 break;
             }
-            let Some((path, line @ 1..)) = source else { continue };
-            let is_own = self.origin_of(&function, Some(&path)) == Origin::Own;
+            let path = source.as_ref().map(|(path, _)| path.as_str());
+            let is_own = self.origin_of(&function, path) == Origin::Own;
+            let (path, line) = match source {
+                Some((path, line @ 1..)) => (path, line),
+                // A library has no lines to lose. A C function without any debug information can't
+                // be told from one of a static library.
+                Some(_) if !is_own => continue,
+                None if go_table.is_none() && !(is_own && self.namespace.is_rust()) => continue,
+                // The line of its caller would be reported as the source of the request.
+                _ => {
+                    calls.ends_stack = true;
+                    break;
+                }
+            };
             // The relative path of a library could be taken for that of a file in the project.
             if is_own || path.starts_with('/') {
                 let file = self.namespace.path_in_project(&path).to_owned();

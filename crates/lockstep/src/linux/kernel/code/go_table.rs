@@ -26,6 +26,8 @@ const FILE_VALUES: u64 = 20;
 const LINE_VALUES: u64 = 24;
 const LIST_COUNT: u64 = 28;
 const UNIT: u64 = 32;
+/// The highest byte of this word is the number of its data.
+const DATA_COUNT: u64 = 40;
 /// Since Go 1.20, the offsets of further lists of values begin here. Those of its data follow.
 const LISTS: u64 = 44;
 /// The list with the index of the inlined call at each instruction, and the data with those calls.
@@ -35,8 +37,12 @@ const INLINED_CALLS: u64 = 3;
 const INLINED_CALL_BYTES: u64 = 16;
 const CALLEE_NAME: u64 = 4;
 const CALLER_OFFSET: u64 = 8;
-/// The index of the word `gofunc` in `moduledata`, from which the offsets of such data count.
-const FUNCTION_DATA_WORD: usize = 40;
+const CALLEE_LINE: u64 = 12;
+/// The offset of data that a function does not have.
+const NO_DATA: u64 = u32::MAX as u64;
+/// How many words of `moduledata` are candidates for `gofunc`, and how many functions test each.
+const MODULE_WORDS: usize = 80;
+const SAMPLED_FUNCTIONS: usize = 16;
 const MAX_VALUES_BYTES: u64 = 16 << 10;
 
 pub(super) struct GoTable<'a> {
@@ -80,9 +86,8 @@ impl GoTable<'_> {
     }
 
     /// The line of an instruction, and those at which its function was inlined, innermost first.
-    /// `None` before Go 1.20.
-    pub(super) fn lines_at(&self, address: u64) -> Option<Vec<Line>> {
-        self.executable.u32(self.section, 0).filter(|magic| *magic == MAGIC_NUMBERS[1])?;
+    /// `data` is the result of [`Self::function_data`].
+    pub(super) fn lines_at(&self, address: u64, data: u64) -> Option<Vec<Line>> {
         let function = self.find(address)?;
         let mut offset = address - self.start(function)?;
         let has_list = self.detail(function, LIST_COUNT)? > (INLINED_CALL_VALUES - LISTS) / 4;
@@ -94,7 +99,7 @@ impl GoTable<'_> {
             if index >= inner_index {
                 return None;
             }
-            let (name, caller_offset) = self.inlined_call(function, index)?;
+            let (name, caller_offset) = self.inlined_call(function, index, data)?;
             lines.push(Line { function: name, source: Some(self.source(function, offset)?) });
             (offset, inner_index) = (caller_offset, index);
         }
@@ -113,14 +118,14 @@ impl GoTable<'_> {
     }
 
     /// The name of an inlined function, and an offset in `function` that has the line of its call.
-    fn inlined_call(&self, function: u64, index: u32) -> Option<(String, u64)> {
-        let field = LISTS + 4 * (self.detail(function, LIST_COUNT)? + INLINED_CALLS);
-        let calls = self.function_data()?.checked_add(self.detail(function, field)?)?;
+    fn inlined_call(&self, function: u64, index: u32, data: u64) -> Option<(String, u64)> {
+        let calls = data.checked_add(self.inlined_calls(function)?)?;
         let (section, calls) = self.executable.section_at(calls)?;
         let call = calls + INLINED_CALL_BYTES * u64::from(index);
         let word = |field| self.executable.u32(section, call + field).map(u64::from);
 
-        // In another layout, these would hardly be the start of a name and a part of the function.
+        // Other data would hardly have a line, the start of a name and a part of the function.
+        word(CALLEE_LINE).filter(|line| *line > 0)?;
         let name = self.word(NAMES)? + word(CALLEE_NAME)?;
         let follows_name = self.executable.bytes(self.section, name.checked_sub(1)?, 1)? == [0];
         let offset = word(CALLER_OFFSET)?;
@@ -129,20 +134,41 @@ impl GoTable<'_> {
         (follows_name && is_inside).then_some((name, offset))
     }
 
-    /// The address of the data of all functions. The `moduledata` that has it begins with the
-    /// addresses of this table and of its names.
-    fn function_data(&self) -> Option<u64> {
+    /// The offset of a function's inlined calls in the data of all functions, if it has any.
+    fn inlined_calls(&self, function: u64) -> Option<u64> {
+        self.detail(function, DATA_COUNT).filter(|word| word >> 24 > INLINED_CALLS)?;
+        let field = LISTS + 4 * (self.detail(function, LIST_COUNT)? + INLINED_CALLS);
+        self.detail(function, field).filter(|offset| *offset != NO_DATA)
+    }
+
+    /// The address of the data of all functions. `None` before Go 1.20.
+    ///
+    /// It is the field `gofunc` of `moduledata`, whose position depends on the version of Go. So
+    /// this looks for the word from which the offsets of several functions lead to inlined calls.
+    pub(super) fn function_data(&self) -> Option<u64> {
+        self.executable.u32(self.section, 0).filter(|magic| *magic == MAGIC_NUMBERS[1])?;
+        let functions = (0..self.count).take_while(|it| self.start(*it).is_some());
+        let with_calls = functions.filter(|it| self.inlined_calls(*it).is_some());
+        let sample = Vec::from_iter(with_calls.take(SAMPLED_FUNCTIONS));
+        let leads_to_calls =
+            |data: &u64| sample.iter().all(|it| self.inlined_call(*it, 0, *data).is_some());
+        self.module()?.into_iter().find(leads_to_calls)
+    }
+
+    /// The first words of `moduledata`, which begins with the addresses of this table and of its
+    /// names.
+    fn module(&self) -> Option<Vec<u64>> {
         let mut names = [".go.module", ".noptrdata"].into_iter();
         let section = names.find_map(|name| self.executable.section_named(name))?;
         let content = self.executable.content(section)?;
         let words = content.as_chunks().0;
         let start = [0, self.word(NAMES)?].map(|it| self.section.address.wrapping_add(it));
         let module = words.windows(2).position(|it| it == start.map(u64::to_le_bytes))?;
-        words.get(module + FUNCTION_DATA_WORD).copied().map(u64::from_le_bytes)
+        Some(words[module..].iter().take(MODULE_WORDS).copied().map(u64::from_le_bytes).collect())
     }
 
     /// The number of the function that contains an address.
-    fn find(&self, address: u64) -> Option<u64> {
+    pub(super) fn find(&self, address: u64) -> Option<u64> {
         let (mut first, mut end) = (0, self.count);
         while end - first > 1 {
             let middle = first.midpoint(end);

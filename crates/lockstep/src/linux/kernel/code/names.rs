@@ -84,6 +84,10 @@ impl Namespace {
         main_crate.map_or(Namespace::Other, Namespace::Rust)
     }
 
+    pub(super) fn is_rust(&self) -> bool {
+        matches!(self, Namespace::Rust(_))
+    }
+
     /// The path of a source file without the main module, with which `go build -trimpath` replaces
     /// the project's directory.
     pub(super) fn path_in_project<'a>(&self, path: &'a str) -> &'a str {

@@ -141,8 +141,11 @@ impl Interpreter {
             }
             is_in_coroutine |= function.flags & COROUTINE != 0;
 
-            let offset = instruction_offset(&layout, &frame, code);
-            stack.frames.extend(offset.and_then(|offset| function.frame(&layout, offset)));
+            if function.file.is_some() {
+                let offset = instruction_offset(&layout, &frame, code);
+                let Some(frame) = offset.and_then(|it| function.frame(&layout, it)) else { break };
+                stack.frames.push(frame);
+            }
             // The garbage collector calls a finalizer from any line.
             if function.name == "__del__" {
                 break;

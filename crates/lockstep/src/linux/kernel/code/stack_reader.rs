@@ -1,7 +1,8 @@
 //! The source lines that have led a thread to where it is.
 //!
 //! A wrong line is worse than none. So a stack ends at the first function that does work which was
-//! queued elsewhere, such as an event loop, and at the first one whose caller is not certain.
+//! queued elsewhere, such as an event loop, at the first one whose line can't be read, and at the
+//! first one whose caller is not certain. Only code that has no source is skipped.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -59,7 +60,7 @@ impl StackReader {
             let Some((binary, linked)) = self.code.resolve(address) else { break };
             let calls = binary.calls(linked);
             frames.extend_from_slice(&calls.frames);
-            if calls.is_dispatched {
+            if calls.ends_stack {
                 break;
             }
         }
