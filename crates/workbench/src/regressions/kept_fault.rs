@@ -321,7 +321,7 @@ impl KeptFault {
 
 impl fmt::Display for KeptFault {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let [own, peer] = hosts(&self.trigger).map(|host| role(&self.hosts, host));
+        let [own, peer] = hosts(&self.trigger).map(|host| role_or_name(&self.hosts, host));
         match self.trigger.event {
             TriggerEvent::Request { is_reply: true, .. } => {
                 write!(formatter, "replies from {own} to {peer}")?;
@@ -330,6 +330,14 @@ impl fmt::Display for KeptFault {
             _ => write!(formatter, "syncs of {own}")?,
         }
         self.case().iter().try_for_each(|case| write!(formatter, " in the case {case}"))
+    }
+}
+
+/// Only servers have roles.
+fn role_or_name<'a>(hosts: &'a [PlannedHost], host: &'a NodeId) -> &'a str {
+    match role(hosts, host) {
+        "" => host.as_str(),
+        role => role,
     }
 }
 
@@ -361,6 +369,14 @@ fn swap_hosts(script: &str, old: [&NodeId; 2], new: [&NodeId; 2]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_host_without_a_role_goes_by_its_name() {
+        let [replica, test] = ["api-1", "test"].map(NodeId::from);
+        let server = PlannedHost { role: "api".to_owned(), ..PlannedHost::node(&replica) };
+        let hosts = [server, PlannedHost::node(&test)];
+        assert_eq!([&replica, &test].map(|host| role_or_name(&hosts, host)), ["api", "test"]);
+    }
 
     #[test]
     fn a_fault_follows_its_request_to_another_replica() {
