@@ -1,10 +1,10 @@
-//! The files that people share have no credentials from traffic or from `env`.
+//! The files that people share have no credentials from traffic, from `env` or from an env file.
 
 use std::fs;
 use std::path::Path;
 
 use crate::support::requirements::is_installed;
-use crate::support::{Sandbox, has_virtual_time};
+use crate::support::{Sandbox, compile, has_virtual_time};
 
 const CLUSTER: &str = "version = 4
 [host.db]
@@ -12,6 +12,7 @@ run = 'python3 -S {here}/app.py serve'
 ready.port = 7000
 [test]
 run = 'python3 -S {here}/app.py test'
+env-file = '.env'
 env.DATABASE_URL = 'db://app:walrus-4711@db'";
 
 /// The server exits at a reset, and the test prints its address.
@@ -22,7 +23,7 @@ if sys.argv[1] == "serve":
     while peer := listener.accept()[0]:
         while peer.recv(99):
             peer.sendall(b"ok")
-print("error: using", os.environ["DATABASE_URL"], flush=True)
+print("error: using", os.environ["DATABASE_URL"], os.environ["HOOK"], flush=True)
 server = socket.create_connection(("db", 7000))
 server.sendall(b"AUTH plumtree\n")
 server.recv(2, socket.MSG_WAITALL)
@@ -40,7 +41,7 @@ fn files_with(text: &str, path: &Path) -> Vec<String> {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "needs Python and Git"]
 fn only_the_files_for_a_replay_have_credentials() {
     let Some(sandbox) =
         (has_virtual_time() && is_installed("python3", "--version")).then(Sandbox::new)
@@ -49,6 +50,8 @@ fn only_the_files_for_a_replay_have_credentials() {
     };
     sandbox.write("cluster.toml", CLUSTER);
     sandbox.write("app.py", APP);
+    sandbox.write(".env", "HOOK=https://hooks.example/Kettle42");
+    compile(sandbox.path(), "git init -q");
     let sweep = "sweep --cluster cluster.toml --strategy points --seeds 0..2";
     let mut printed = String::new();
     for (line, code) in [
@@ -68,6 +71,7 @@ fn only_the_files_for_a_replay_have_credentials() {
     sandbox.write("printed", printed);
     for (secret, allowed) in [
         ("walrus", &["cluster.toml", "run.json", "shrunk.txt"][..]),
+        ("Kettle", &[".env"]),
         ("plumtree", &["app.py", "run.payloads"]),
     ] {
         let mut files = files_with(secret, sandbox.path());

@@ -1,9 +1,12 @@
 //! `glomers init` in an existing project. `runners` tries it with each runner.
 
 use std::fs;
+use std::process::Command;
+
+use nix::sys::signal::Signal;
 
 use crate::support::requirements::is_installed;
-use crate::support::{Sandbox, has_virtual_time};
+use crate::support::{Sandbox, compile, eventually, has_virtual_time, send};
 
 const COMPOSE: &str = "services:\n  db:\n    image: postgres\n    ports: ['5433:5432']\n    \
     environment:\n      POSTGRES_PASSWORD: ${PASSWORD}\n";
@@ -31,6 +34,7 @@ fn project_in_python(suite: &str) -> Option<Sandbox> {
     sandbox.write("migrations/1_users.down.sql", "drop table users;");
     sandbox.write("requirements.txt", "pytest");
     sandbox.write("tests/test_users.py", suite);
+    sandbox.write("Makefile", "test:\n\tset -a; . ./.env; pytest --cov -q");
     Some(sandbox)
 }
 
@@ -40,6 +44,9 @@ fn what_the_database_misses_is_added_and_only_useful_tests_are_selected() {
     let Some(sandbox) = project_in_python(SUITE) else { return };
     sandbox.write("tests/test_math.py", "def test_sum(): pass");
     sandbox.write("tests/test_wrong.py", "def test_sum(): assert False");
+
+    compile(sandbox.path(), "git init -q");
+    compile(sandbox.path(), "git add docker-compose.yml Makefile tests");
 
     sandbox.glomers("init").expect_code(0).expect_said(&["1 case in tests/test_users.py"]);
     insta::assert_snapshot!(cluster_file(&sandbox), @r#"
@@ -51,9 +58,8 @@ fn what_the_database_misses_is_added_and_only_useful_tests_are_selected() {
     builtin = "postgres"
     init = ["migrations/*up.sql"]
     ports = ["5433:5432"]
-    env-file = ".env"
-    env.POSTGRES_DB = "shop_test"
-    env.POSTGRES_USER = "shop"
+    env-file = [".env", ".glomers/env/db.env"]
+    env.POSTGRES_PASSWORD = "${PASSWORD}"
 
     [test]
     runner = "pytest"
@@ -61,6 +67,7 @@ fn what_the_database_misses_is_added_and_only_useful_tests_are_selected() {
     repeat = false # A second execution fails on the first one's data.
     env-file = ".env"
 
+    # Guessed that `make test` runs the tests.
     # Omitted the tests in tests/test_wrong.py: they fail without faults.
     # Omitted the tests in tests/test_math.py: they reach no database.
     "#);
@@ -121,6 +128,91 @@ fn a_suite_that_starts_containers_gets_advice_that_works() {
     sandbox.glomers("init").expect_code(0);
 }
 
+/// A project whose test writes to Redis only if it has the right variables.
+fn project_with_redis() -> Option<Sandbox> {
+    const TEST: &str = "import os, redis\n\
+        def test_count():\n    \
+        if url := os.environ.get('URL'):\n        \
+        assert os.environ['HASH'] == '$2b$10$Qx7' and os.environ['KEY'] == os.environ['OTHER']\n        \
+        redis.from_url(url).incr('count')\n";
+    let is_ready = is_installed("redis-server", "--version")
+        && is_installed("python3", "-cimport pytest, redis");
+    let sandbox = (is_ready && has_virtual_time()).then(Sandbox::new)?;
+    sandbox.write("compose.yaml", "services: {cache: {image: redis}}");
+    sandbox.write("pytest.ini", "");
+    sandbox.write("test_count.py", TEST);
+    Some(sandbox)
+}
+
+#[test]
+#[ignore = "needs Redis, pytest and Git"]
+fn the_command_of_a_project_gives_the_tests_their_variables_and_changes_nothing() {
+    const MAKEFILE: &str = "include local.mk\n\
+        export URL = redis://cache:$(PORT)\nPORT = 6379\n\
+        check:\n\tdocker compose up -d\n\tpip install .\n\tabsent-linter\n\trm pytest.ini\n\
+        \tuntil redis-cli -h cache ping; do sleep 1; done\n\
+        \tHASH='$$2b$$10$$Qx7' OTHER=$(OF_SHELL) python3 -m pytest -x --junitxml=out.xml\n";
+    let Some(sandbox) = project_with_redis() else { return };
+    sandbox.write("Makefile", MAKEFILE);
+    compile(sandbox.path(), "git init -q");
+    compile(sandbox.path(), "git add .");
+    sandbox.write("local.mk", "export KEY = sunflower\nunused:");
+
+    let mut command = sandbox.command("init -- make check");
+    let ended = sandbox.run(command.env("OF_SHELL", "sunflower").env("UNUSED_KEY", "walrus"));
+    ended.expect_code(0).expect_noted(&["KEY and OTHER", ".glomers/env"]);
+    assert!(sandbox.path().join("pytest.ini").exists());
+    insta::assert_snapshot!(cluster_file(&sandbox), @r#"
+    # From compose.yaml.
+    # For the keys, run `glomers doc cluster-file`.
+    version = 4
+
+    [host.cache]
+    builtin = "redis"
+
+    [test]
+    runner = "pytest"
+    tests = ["test_count.py"]
+    env-file = ".glomers/env/test.env"
+    env.HASH = "$2b$10$Qx7"
+    env.URL = "redis://cache:6379"
+    "#);
+
+    fs::remove_file(sandbox.path().join("local.mk")).expect("it is written");
+    compile(sandbox.path(), "git add .");
+    let search = Command::new("git")
+        .args(["grep", "--cached", "sunflower"])
+        .current_dir(sandbox.path())
+        .status();
+    assert_eq!(search.expect("Git runs").code(), Some(1));
+    let private =
+        fs::read_to_string(sandbox.path().join(".glomers/env/test.env")).expect("it is written");
+    assert_eq!(private, "KEY=\"sunflower\"\nOTHER=\"sunflower\"\n");
+}
+
+#[test]
+#[ignore = "needs Redis and pytest"]
+fn tests_that_pass_without_a_server_are_no_success() {
+    let Some(sandbox) = project_with_redis() else { return };
+    let ended = sandbox.glomers("init -- true");
+    ended.expect_code(2).expect_noted(&["starts no built-in runner", "Guessed the runner pytest"]);
+    let output = [ended.stdout, ended.stderr].concat();
+    assert!(!output.contains("looks good") && !output.contains(":valid?"), "{output}");
+}
+
+#[test]
+#[ignore = "needs Redis and pytest"]
+fn an_interruption_leaves_the_draft() {
+    let Some(sandbox) = project_with_redis() else { return };
+    sandbox.write("busy.sh", "while :; do sleep 0.001; done");
+    let child = sandbox.command("init -- sh busy.sh").spawn().expect("it starts");
+    let has_draft = eventually(|| sandbox.path().join("cluster.toml").exists());
+    send(&child, Signal::SIGINT);
+    sandbox.wait(child);
+    let text = cluster_file(&sandbox);
+    assert!(has_draft && text.contains("test_count.py") && text.contains("not finished"), "{text}");
+}
+
 #[test]
 fn a_project_that_cannot_be_translated_gets_no_file() {
     if !has_virtual_time() {
@@ -129,7 +221,8 @@ fn a_project_that_cannot_be_translated_gets_no_file() {
     let suite = [("go.mod", "module a"), ("a_test.go", "func TestA")];
     for (files, expected) in [
         (&[("notes.txt", "")][..], "has no tests of a known runner"),
-        (&suite, "SQLite is not enough"),
+        (&suite, "no built-in server"),
+        (&[suite[1], ("go.mod", "require modernc.org/sqlite")], "SQLite is not enough"),
         (&[("compose.yaml", "services:\n  db:\n   image: a\n  - b")], "compose.yaml, line 4: "),
     ] {
         let sandbox = Sandbox::new();

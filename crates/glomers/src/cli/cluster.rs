@@ -14,6 +14,8 @@ use glomers_workbench::plan::{ClusterFile, Plan};
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::run::cluster::LINK_FAULTS;
 use glomers_workbench::run::servers::{self, PrepareError};
+use glomers_world::ProcessSpec;
+use glomers_world::internal::exec_filter::ExecFilter;
 
 use super::error::CliError;
 use super::terminal::output;
@@ -81,7 +83,7 @@ pub(super) fn of_text(
 }
 
 /// The variables of the env files whose values the project's repository does not have.
-fn private_variables(file: &ClusterFile) -> BTreeSet<String> {
+pub(super) fn private_variables(file: &ClusterFile) -> BTreeSet<String> {
     let nodes = file.nodes().unwrap_or_else(|| vec!["n0".into()]);
     let variables = internal::file_variables(file, &nodes);
     let here = file.path.parent().unwrap_or(&file.path);
@@ -145,7 +147,7 @@ pub(super) fn build(file: &ClusterFile, is_quiet: bool) -> Result<(), CliError> 
     }
 
     let signal = signals::watch();
-    let result = project::build::run(&command, file.path.parent().unwrap_or(&file.path));
+    let result = project::build::run(&command, file.path.parent().unwrap_or(&file.path), signal);
     if signal.load(Ordering::Relaxed) != 0 {
         return Err(ExecuteError::Canceled.into());
     }
@@ -158,31 +160,49 @@ pub(super) fn create_images(
     plan: &Plan,
     is_quiet: bool,
 ) -> Result<ClusterFile, CliError> {
+    let mut announce = |server: &str| match server {
+        _ if is_quiet => {}
+        MIGRATE => output::note("Running the migration"),
+        _ => output::note(&format!("Preparing the files of {server}")),
+    };
+    let warnings = with_launcher(&mut file, plan, |file, launcher| {
+        prepare_for(plan, file, launcher, signals::watch(), &mut announce)
+    })?;
+    for warning in warnings {
+        output::note(&format!("warning: {warning}"));
+    }
+    Ok(file)
+}
+
+/// Shows `filter` the programs that the file's command `migrate` starts. See [`internal::observe`].
+pub(super) fn observe(
+    mut file: ClusterFile,
+    plan: &Plan,
+    filter: ExecFilter,
+) -> Result<String, CliError> {
+    with_launcher(&mut file, plan, |file, launcher| {
+        internal::observe(plan, file.clone(), launcher, signals::watch(), filter)
+    })
+}
+
+/// Checks a file for the nodes of `plan`, and runs some of its commands in a scratch directory.
+fn with_launcher<T>(
+    file: &mut ClusterFile,
+    plan: &Plan,
+    run: impl FnOnce(&mut ClusterFile, &ProcessSpec) -> Result<T, PrepareError>,
+) -> Result<T, CliError> {
     let path = file.path.clone();
     let invalid = |mistake: Mistake| CliError::Arguments(located(&path, &mistake));
-    servers::check(&file, file.nodes().as_ref().unwrap_or(&plan.nodes)).map_err(invalid)?;
+    servers::check(file, file.nodes().as_ref().unwrap_or(&plan.nodes)).map_err(invalid)?;
     let scratch = virtual_run::scratch_directory(plan).map_err(TestError::Run)?;
     let launcher = virtual_run::launcher(plan).map_err(TestError::Run)?;
     let specification = virtual_run::specification(&launcher, scratch.path(), scratch.path());
-    let launcher = specification(&NodeId::from("prepare"), 0);
-    let prepared =
-        prepare_for(plan, &mut file, &launcher, signals::watch(), &mut |server| match server {
-            _ if is_quiet => {}
-            MIGRATE => output::note("Running the migration"),
-            _ => output::note(&format!("Preparing the files of {server}")),
-        });
-    match prepared {
-        Ok(warnings) => {
-            for warning in warnings {
-                output::note(&format!("warning: {warning}"));
-            }
-            Ok(file)
-        }
-        Err(PrepareError::File(mistake)) => Err(invalid(mistake)),
-        Err(PrepareError::Interrupted) => Err(ExecuteError::Canceled.into()),
-        Err(PrepareError::Run(error)) => Err(TestError::Run(error).into()),
-        Err(error) => Err(CliError::Arguments(format!("{}: {error}", shown(&path)))),
-    }
+    run(file, &specification(&NodeId::from("prepare"), 0)).map_err(|error| match error {
+        PrepareError::File(mistake) => invalid(mistake),
+        PrepareError::Interrupted => ExecuteError::Canceled.into(),
+        PrepareError::Run(error) => TestError::Run(error).into(),
+        error => CliError::Arguments(format!("{}: {error}", shown(&path))),
+    })
 }
 
 /// The file in the role of the nodes' program, by which reports and lists name a run.

@@ -78,11 +78,12 @@ pub(super) enum Command {
     New(new::NewArguments),
     /// Write a cluster file for an existing project.
     ///
-    /// Reads the servers from the project's workflow or Compose files, detects its runner and its
-    /// migration, and runs the tests to select those that reach a database. In an empty folder, or
-    /// with a name, this is `glomers new`.
+    /// Reads the servers from the project's workflow or Compose files, observes how the project's
+    /// own command starts its runner, and runs the tests to select those that reach a database. All
+    /// that happens in the simulated machine. In an empty folder, or with a name, this is
+    /// `glomers new`.
     #[command(
-        mut_args(|it| if it.get_id() == "from" { it } else { it.hide(true) }),
+        mut_args(|it| if ["from", "command"].contains(&it.get_id().as_str()) { it } else { it.hide(true) }),
         mut_arg("name", |name| name.required(false).default_value("."))
     )]
     Init(init::InitArguments),

@@ -52,8 +52,9 @@ const SWEEP_HEADINGS: [(&str, &str); 3] = [
 ];
 
 /// The examples that end the help of the main commands. `-h` has only the first.
-const EXAMPLES: [(&str, &[&str]); 8] = [
+const EXAMPLES: [(&str, &[&str]); 9] = [
     ("new", &["3a --language go", "wallet --cluster service"]),
+    ("init", &["-- make test"]),
     ("challenge", &["3c ./node", "3c --hint"]),
     ("test", &["broadcast ./node --nemesis partition --virtual", "cluster.toml"]),
     ("sweep", &["cluster.toml --budget 10m", "lin-kv ./node --stop-at-first"]),

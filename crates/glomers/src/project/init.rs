@@ -1,140 +1,100 @@
-//! Drafts a cluster file from what a project already has. Everything here is read, and nothing is
-//! run: `glomers init` then tries the draft, and keeps what works.
+//! Drafts a cluster file from what a project already has. Nothing here runs anything: `glomers init`
+//! observes the project's own command, tries the drafts, and keeps what works.
 //!
-//! - `yaml`: a tree with lines; `compose` and `workflow`: the two formats that declare a `service`;
-//! - `hosts`: the services that are built-in servers;
-//! - `suite`: the runner, and the files that may reach a database; `migrations`: their schema;
-//! - `draft`: the result, which repairs itself from a run's errors; `render`: its text.
+//! - `yaml`: a tree with lines; `compose` and `workflow`: the two formats of a `setup`, which
+//!   declares each `service`; `hosts`: the services that are built-in servers;
+//! - `command`: the commands that may run the tests; `observer`: the programs that one starts;
+//! - `call`: recognizes a runner among them, and sorts its arguments; `variables`: the same for its
+//!   environment; `docker`: reads the calls of Docker; `migrations`: those that create a schema;
+//! - `suite`: the runner's files that may reach a database;
+//! - `recipe`: joins all that into drafts; `guesses`: further variables, if those fail;
+//! - `draft`: the result, which repairs itself from a run's errors;
+//! - `render`: its files; `origin`: which values may be committed with it.
 
+mod call;
+mod command;
 mod compose;
+mod docker;
 mod draft;
+mod guesses;
 mod hosts;
 mod migrations;
+mod observer;
+mod origin;
+mod recipe;
 mod render;
 mod service;
+mod setup;
 mod suite;
+mod variables;
 mod workflow;
 mod yaml;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 pub(crate) use self::draft::Draft;
-use self::draft::Surroundings;
-use self::service::{ENV_EXAMPLES, Setup};
-use self::suite::Suite;
-use super::{paths, runners, servers};
+pub(crate) use self::recipe::Recipe;
+pub(crate) use self::render::Files;
+use self::setup::{Setup, Surroundings};
+use super::paths;
 
-/// The files with the tests' variables, the most specific first.
-const ENV_FILES: [&str; 4] = [".env.test", ".env.testing", ".test.env", ".env"];
+/// How many entries of matrices and jobs are worth a try.
+const MAX_JOBS: usize = 3;
 
-/// `root` is the project, and `from` a workflow or a Compose file to read instead of its own.
+/// The ways in which the project in `root` may run its tests, the most likely first. There is at
+/// least one. `from` is a workflow or a Compose file to read instead of its own, and `command` is
+/// the user's command for the tests, or empty.
 ///
 /// # Errors
 /// A message, if a file is malformed, or if the project has no tests or no database.
-pub(crate) fn draft(root: &Path, from: Option<&Path>) -> Result<Draft, String> {
-    let setup = match from {
-        Some(path) => read_named(root, path)?,
-        None => read_own(root)?,
+pub(crate) fn read(
+    root: &Path,
+    from: Option<&Path>,
+    command: &[String],
+) -> Result<Vec<Recipe>, String> {
+    let all = match from {
+        Some(path) => read_named(root, &root.join(path))?,
+        None => read_own(root, command)?,
     };
-    let suite = suite::detect(root, &setup.commands).ok_or_else(no_suite)?;
-
-    let mut omissions = setup.omissions.clone();
-    let mut hosts = hosts::of_services(root, &setup.services, &mut omissions);
-    let mut source = setup.source.clone();
-    if hosts.is_empty() {
-        hosts = hosts::of_drivers(&suite.manifests);
-        source = "the project's dependencies".to_owned();
-    }
-    if hosts.is_empty() {
-        return Err(no_database(&omissions));
-    }
-
-    let mut variables = setup.variables.clone();
-    let of_build = &suite.runner.detection.build_variables;
-    let is_of_build = |name: &str| of_build.iter().any(|pattern| paths::matches(pattern, name));
-    for name in variables.keys().filter(|name| is_of_build(name)) {
-        omissions.push(format!("the variable {name}: it only configures the workflow's build"));
-    }
-    variables.retain(|name, _| !is_of_build(name));
-    if setup.is_job {
-        variables.extend(workflow::implicit_variables(&suite.settings));
-    }
-    variables.extend(suite.variables.clone());
-    let mut env_files = env_files(root, &suite, &setup);
-    if let Some(application) = setup.application().filter(|_| variables.is_empty()) {
-        // Without files of its own, a suite usually runs in the application's container.
-        if env_files.is_empty() || env_files.iter().any(|file| is_example(file)) {
-            variables = application.variables.clone();
-            env_files.extend(application.env_files.iter().cloned());
-        }
-    }
-    env_files.dedup();
-
-    let migrations = migrations::candidates(root, &suite, &setup);
-    let surroundings = Surroundings { source, hosts, variables, env_files, migrations, omissions };
-    Ok(Draft::new(root, suite, surroundings))
+    let files = paths::own_files(root);
+    let mut recipes = all.into_iter().map(|it| Recipe::new(root, &files, it, command));
+    let first = recipes
+        .next()
+        .unwrap_or_else(|| Recipe::new(root, &files, Surroundings::default(), command))?;
+    Ok([first].into_iter().chain(recipes.flatten()).collect())
 }
 
-fn read_named(root: &Path, path: &Path) -> Result<Setup, String> {
-    let path = root.join(path);
-    if yaml::read(root, &path)?.get("jobs").is_some() {
-        workflow::read(root, &[path])
-    } else {
-        compose::read(root, &[path])
+fn read_named(root: &Path, path: &Path) -> Result<Vec<Surroundings>, String> {
+    let files = [path.to_owned()];
+    if yaml::read(root, path)?.get("jobs").is_some() {
+        let jobs = workflow::read(root, &files)?.into_iter().take(MAX_JOBS);
+        return Ok(jobs.map(|job| Surroundings { job, compose: Setup::default() }).collect());
     }
+    Ok(vec![Surroundings { job: Setup::default(), compose: Setup::of_compose(root, &files)? }])
 }
 
-/// A workflow describes the tests' own setup, whereas Compose often describes production.
-fn read_own(root: &Path) -> Result<Setup, String> {
-    let job = workflow::read(root, &workflow::files(root))?;
-    if job.services.iter().any(|service| service.server().is_some()) {
-        return Ok(job);
+/// A workflow describes the tests' own setup, whereas Compose often describes production. But a
+/// command that the user runs on their own machine is more likely to use Compose.
+fn read_own(root: &Path, command: &[String]) -> Result<Vec<Surroundings>, String> {
+    let compose = || Setup::of_compose(root, &compose::files(root));
+    let mut jobs = workflow::read(root, &workflow::files(root))?;
+    let has_server = jobs.first().is_some_and(Setup::has_server);
+    jobs.retain(|job| job.has_server() == has_server);
+    jobs.truncate(if command.is_empty() { MAX_JOBS } else { usize::from(has_server) });
+
+    let mut all = Vec::new();
+    for job in jobs {
+        // A job without servers may still start those of Compose, and give the tests their variables.
+        let compose = if has_server { Setup::default() } else { compose()? };
+        all.push(Surroundings { job, compose });
     }
-
-    // A job may still start the Compose file, and give the tests their variables.
-    let mut setup = compose::read(root, &compose::files(root))?;
-    setup.services.extend(job.services);
-    setup.variables = job.variables;
-    setup.omissions.extend(job.omissions);
-    setup.commands.splice(..0, job.commands);
-    Ok(setup)
-}
-
-/// The file with the tests' variables, if they have one.
-fn env_files(root: &Path, suite: &Suite, setup: &Setup) -> Vec<PathBuf> {
-    let is_mentioned = |name: &str| setup.commands.iter().any(|line| line.contains(name));
-    let is_used = |name: &&&str| !setup.is_job || is_mentioned(name);
-    let names = ENV_FILES.iter().chain(&ENV_EXAMPLES).filter(is_used);
-    let mut files = names.flat_map(|name| [suite.directory.join(name), root.join(name)]);
-    Vec::from_iter(files.find(|path| path.is_file()))
-}
-
-fn is_example(path: &Path) -> bool {
-    ENV_EXAMPLES.iter().any(|name| path.ends_with(name))
-}
-
-fn no_suite() -> String {
-    format!(
-        "this folder is not empty, and has no tests of a known runner: {}.\nFor another runner, \
-         write the cluster file by hand; see `glomers doc cluster-file`. To create a new project, \
-         run `glomers new NAME`.",
-        runners::names().join(", ")
-    )
-}
-
-fn no_database(omissions: &[String]) -> String {
-    let omitted = String::from_iter(omissions.iter().map(|it| format!("\n  omitted {it}")));
-    let remark = if omitted.is_empty() {
-        " SQLite is not enough, since a fault needs a server."
-    } else {
-        ""
-    };
-    format!(
-        "this project has no built-in server in its workflows, its Compose files or its \
-         dependencies.{remark}{omitted}\nThe built-in servers are {}. If another Compose file has \
-         one, pass it with --from. For other servers, see `glomers doc cluster-file`.",
-        servers::names().join(", ")
-    )
+    let compose =
+        if all.is_empty() { Some(compose()?) } else { compose().ok().filter(Setup::has_server) };
+    if let Some(compose) = compose {
+        let index = if command.is_empty() { all.len() } else { 0 };
+        all.insert(index, Surroundings { job: Setup::default(), compose });
+    }
+    Ok(all)
 }
 
 #[cfg(test)]

@@ -84,7 +84,8 @@ pub(super) fn is_foreign(folder: &Path) -> bool {
 
 /// A pattern with the wildcards of a shell, and `**` for any folders. `None` if it is malformed.
 pub(super) fn matcher(pattern: &str) -> Option<GlobMatcher> {
-    Some(GlobBuilder::new(pattern).literal_separator(true).build().ok()?.compile_matcher())
+    let glob = GlobBuilder::new(pattern).literal_separator(true).empty_alternates(true).build();
+    Some(glob.ok()?.compile_matcher())
 }
 
 /// Whether a name matches a [pattern](matcher).

@@ -10,7 +10,7 @@ use std::{fs, thread};
 use regex::Regex;
 
 use super::pages::Page;
-use crate::support::{Sandbox, build, program};
+use crate::support::{Sandbox, build, compile, program};
 
 /// Substrings of the commands that are not run here, each with the reason.
 const NOT_RUN: [(&str, &str); 2] = [
@@ -128,7 +128,7 @@ pub(crate) fn check(pages: &[Page]) -> usize {
 fn run(commands: &[String]) -> Vec<Output> {
     let sandbox = Sandbox::new();
     prepare(sandbox.path());
-    if commands.iter().any(|command| command == "glomers init") {
+    if commands.iter().any(|command| command.starts_with("glomers init")) {
         prepare_shop(&sandbox);
     }
     if commands.iter().any(|command| command.contains("server.py")) {
@@ -269,6 +269,9 @@ fn prepare_shop(sandbox: &Sandbox) {
     sandbox.write(".env", "DATABASE_URL=postgres://postgres@localhost");
     sandbox.write("schema.sql", "create table orders (id serial);");
     sandbox.write("pytest.ini", "");
+    sandbox.write("Makefile", "test:\n\tset -a; . ./.env; pytest --cov shop -m 'not slow'");
+    compile(sandbox.path(), "git init -q");
+    compile(sandbox.path(), "git add Makefile");
     sandbox.write("tests/test_orders.py", SUITE);
 }
 

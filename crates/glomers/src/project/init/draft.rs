@@ -1,27 +1,26 @@
 //! A cluster file that is still being tried.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
+use std::rc::Rc;
 
-use glomers_workbench::internal::{CONTAINER_ADVICE, Variables};
-
+use super::call::Arguments;
 use super::hosts::{Host, host_name};
 use super::migrations::Migration;
-use super::suite::Suite;
-use crate::project::paths;
+use super::origin::Origins;
+use super::variables::Environment;
+use crate::project::runners::Runner;
 
-/// Its `Display` is the text of the file. Paths start there.
+/// The servers and the test of a project. See [`Draft::files`] for its text.
 #[derive(Debug, Clone)]
 pub(crate) struct Draft {
-    /// The files that its hosts are from, in words.
-    pub(crate) source: String,
-    pub(super) hosts: Vec<Host>,
-
-    pub(crate) runner: String,
-    pub(super) directory: String,
-    pub(super) arguments: Vec<String>,
-    pub(super) variables: Variables,
-    pub(super) env_files: Vec<String>,
+    pub(super) servers: Servers,
+    pub(super) runner: &'static Runner,
+    pub(super) directory: PathBuf,
+    pub(super) arguments: Arguments,
+    pub(super) environment: Environment,
+    /// The command that copies the files which the tests expect.
+    pub(super) prepare: Option<String>,
     /// The values for `tests`, the most promising first.
     pub(crate) candidates: Vec<String>,
     pub(crate) tests: Vec<String>,
@@ -29,55 +28,62 @@ pub(crate) struct Draft {
     pub(crate) repeats: bool,
     /// What to do about containers, if the tests may start any.
     pub(crate) container_advice: Option<String>,
+    pub(super) repairs: Repairs,
 
+    /// The parts that were not observed, each with its source.
+    pub(crate) guesses: Vec<String>,
+    /// What it leaves out, each with the reason.
+    pub(crate) omissions: Vec<String>,
+    /// Whether `init` has tried it to the end.
+    pub(crate) is_finished: bool,
+}
+
+/// The part of a cluster file that precedes its test.
+#[derive(Debug, Clone)]
+pub(super) struct Servers {
+    /// The directory of the cluster file.
+    pub(super) root: PathBuf,
+    /// The files that the hosts are from, in words.
+    pub(super) source: String,
+    pub(super) hosts: Vec<Host>,
+    pub(super) origins: Rc<Origins>,
+}
+
+/// The repairs that a draft has had, and those that are left.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Repairs {
     /// The current migration, with the index of the host that has missed a table.
     pub(super) migration: Option<(Migration, usize)>,
     untried_migrations: VecDeque<Migration>,
     /// The values that repairs have given to variables.
     tried_names: BTreeSet<(String, String)>,
     is_renamed: bool,
-    /// What it leaves out, each with the reason.
-    pub(crate) omissions: Vec<String>,
 }
 
-/// The parts of a draft that don't come from its suite.
-pub(super) struct Surroundings {
-    pub(super) source: String,
-    pub(super) hosts: Vec<Host>,
-    pub(super) variables: Variables,
-    pub(super) env_files: Vec<PathBuf>,
-    pub(super) migrations: Vec<Migration>,
-    pub(super) omissions: Vec<String>,
+impl Repairs {
+    pub(super) fn new(migrations: Vec<Migration>) -> Self {
+        Self { untried_migrations: migrations.into(), ..Self::default() }
+    }
 }
 
 impl Draft {
-    pub(super) fn new(root: &Path, suite: Suite, surroundings: Surroundings) -> Self {
-        let Surroundings { source, hosts, variables, env_files, migrations, omissions } =
-            surroundings;
-        let advice = |library| format!("This project uses {library}. {CONTAINER_ADVICE}");
-        Self {
-            container_advice: suite.container_library().map(advice),
-            source,
-            hosts,
-            runner: suite.runner.name.clone(),
-            directory: paths::relative(root, &suite.directory),
-            arguments: suite.arguments,
-            variables,
-            env_files: env_files.iter().map(|path| paths::relative(root, path)).collect(),
-            tests: suite.candidates[..1].to_vec(),
-            candidates: suite.candidates,
-            repeats: true,
-            migration: None,
-            untried_migrations: migrations.into(),
-            tried_names: BTreeSet::new(),
-            is_renamed: false,
-            omissions,
-        }
+    pub(crate) fn runner(&self) -> &str {
+        &self.runner.name
     }
 
-    /// Each host with its server, in words.
-    pub(crate) fn servers(&self) -> Vec<String> {
-        self.hosts.iter().map(|host| format!("{} ({})", host.name, host.builtin)).collect()
+    pub(crate) fn host_names(&self) -> impl Iterator<Item = &str> {
+        self.servers.hosts.iter().map(|host| host.name.as_str())
+    }
+
+    /// The same draft with only the options that are known to work, if it has any others.
+    pub(crate) fn without_unknown_options(&self) -> Option<Self> {
+        let mut draft = self.clone();
+        let mut names = std::mem::take(&mut draft.arguments.unknown);
+        names.retain(|word| word.starts_with('-'));
+        for name in names.iter().filter_map(|word| word.split('=').next()) {
+            draft.omissions.push(format!("the option {name}: the tests fail with such options"));
+        }
+        (!names.is_empty()).then_some(draft)
     }
 
     /// Adds what the report of a failed run misses. Returns the change in words, or `None` if
@@ -90,11 +96,11 @@ impl Draft {
     /// A client without an address may look for a Unix socket, which can't lead to another host.
     fn avoid_socket(&mut self, report: &str) -> Option<String> {
         let is_missed = |it: &&Host| it.server.socket.iter().any(|name| report.contains(name));
-        let host = self.hosts.iter().find(is_missed)?;
+        let host = self.servers.hosts.iter().find(is_missed)?;
         let mut missing = host.server.client_variables.clone();
-        missing.retain(|name, _| !self.variables.contains_key(name));
+        missing.retain(|name, _| !self.environment.variables.contains_key(name));
         let change = Vec::from_iter(missing.iter().map(|(name, it)| format!("{name} = {it}")));
-        self.variables.extend(missing);
+        self.environment.variables.extend(missing);
         (!change.is_empty()).then(|| change.join(" and "))
     }
 
@@ -102,11 +108,11 @@ impl Draft {
     fn add_port(&mut self, report: &str) -> Option<String> {
         let text = report.lines().find_map(|line| capture("that, localhost:* refused", line))?;
         let port: u16 = text.parse().ok()?;
-        if self.hosts.iter().flat_map(|host| &host.ports).any(|(taken, _)| *taken == port) {
+        if self.servers.hosts.iter().flat_map(|host| &host.ports).any(|(taken, _)| *taken == port) {
             return None;
         }
         let is_like = |usual: u16| usual.abs_diff(port) < 10 || text.contains(&usual.to_string());
-        let host = self.hosts.iter_mut().find(|host| is_like(host.server.port))?;
+        let host = self.servers.hosts.iter_mut().find(|host| is_like(host.server.port))?;
         host.ports.push((port, host.server.port));
         Some(format!("{} at localhost:{port}", host.name))
     }
@@ -114,8 +120,8 @@ impl Draft {
     /// Only a single host is renamed, and only once.
     fn rename_host(&mut self, report: &str) -> Option<String> {
         let name = capture("looked up the name `*`", report).filter(|it| **it == host_name(it))?;
-        let [host] = &mut self.hosts[..] else { return None };
-        if std::mem::replace(&mut self.is_renamed, true) {
+        let [host] = &mut self.servers.hosts[..] else { return None };
+        if std::mem::replace(&mut self.repairs.is_renamed, true) {
             return None;
         }
         name.clone_into(&mut host.name);
@@ -124,13 +130,13 @@ impl Draft {
 
     /// Adds a missing user, database or schema.
     fn add_data(&mut self, report: &str) -> Option<String> {
-        for index in 0..self.hosts.len() {
-            let host = &mut self.hosts[index];
+        for index in 0..self.servers.hosts.len() {
+            let host = &mut self.servers.hosts[index];
             let opening = format!("{} returned an error", host.name);
             for error in report.lines().filter(|line| line.contains(&opening)) {
                 for (pattern, variable) in &host.server.missing_names {
                     if let Some(name) = capture(pattern, error)
-                        && self.tried_names.insert((variable.clone(), name.to_owned()))
+                        && self.repairs.tried_names.insert((variable.clone(), name.to_owned()))
                     {
                         host.variables.insert(variable.clone(), name.to_owned());
                         return Some(format!("{variable} = {name}"));
@@ -146,17 +152,17 @@ impl Draft {
 
     /// Like [`repair`](Self::repair), if the current migration could not be run.
     pub(crate) fn replace_migration(&mut self) -> Option<String> {
-        let (_, host) = self.migration.as_ref()?;
+        let (_, host) = self.repairs.migration.as_ref()?;
         self.next_migration(*host)
     }
 
     fn next_migration(&mut self, host: usize) -> Option<String> {
-        let migration = self.untried_migrations.pop_front()?;
+        let migration = self.repairs.untried_migrations.pop_front()?;
         let change = match &migration {
             Migration::Command(line) => format!("the migration `{line}`"),
             Migration::Scripts(pattern) => format!("the schema in {pattern}"),
         };
-        self.migration = Some((migration, host));
+        self.repairs.migration = Some((migration, host));
         Some(change)
     }
 }

@@ -3,8 +3,12 @@
 
 use std::path::Path;
 
-use super::service::Setup;
-use super::suite::Suite;
+use glomers_workbench::internal::Variables;
+use glomers_world::internal::exec_filter::Exec;
+
+use super::call::Layer;
+use super::suite;
+use super::variables::is_of_tool;
 use crate::project::paths;
 use crate::text::shell;
 
@@ -26,6 +30,10 @@ const SCHEMAS: [&str; 3] = ["schema.sql", "*/schema.sql", "*/init.sql"];
 /// These would install packages first, and the project's programs are in the `PATH` anyway.
 const WRAPPERS: [&str; 6] =
     ["uv run ", "poetry run ", "pipenv run ", "pdm run ", "npx ", "pnpm exec "];
+/// The programs that only start a migration's tool, or only handle its files.
+const GO_BETWEENS: &str = "{sh,bash,dash,*.sh,env,make,just,task,npm*,npx*,pnpm,yarn,corepack,dotenv*,\
+    cross-env*,uv,poetry,pipenv,pdm,pyenv*,rbenv*,basename,cat,cp,dirname,echo,find,git,grep,ls,\
+    mkdir,mv,readlink,rm,sed,sort,test,xargs}";
 
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Migration {
@@ -35,20 +43,24 @@ pub(super) enum Migration {
     Scripts(String),
 }
 
-/// The most likely comes first.
-pub(super) fn candidates(root: &Path, suite: &Suite, setup: &Setup) -> Vec<Migration> {
-    let directory = &suite.directory;
+/// The most likely comes first. `observed` is the line that precedes the tests in the project's own
+/// command, and `commands` are the lines of its workflow.
+pub(super) fn candidates(
+    root: &Path,
+    directory: &Path,
+    observed: Option<&str>,
+    commands: &[String],
+) -> Vec<Migration> {
+    let scripts = suite::scripts(directory);
     let has = |pattern: &str| !paths::glob(directory, pattern).is_empty();
     let tools = TOOLS.iter().filter(|(file, _)| has(file)).map(|(_, line)| command(line));
-    let seed = suite
-        .scripts
-        .get("test")
-        .and_then(|line| line.split(" && ").find(|it| it.contains("seed")));
+    let seed =
+        scripts.get("test").and_then(|line| line.split(" && ").find(|it| it.contains("seed")));
     let with_seed =
         |line: String| command(&Vec::from_iter([&*line].into_iter().chain(seed)).join(" && "));
-    let of_setup = setup.commands.iter().filter(|it| is_migration(it)).map(|it| before_tests(it));
+    let of_setup = commands.iter().filter(|it| is_migration(it)).map(|it| before_tests(it));
     let of_setup = of_setup.map(with_seed);
-    let scripts = suite.scripts.keys().filter(|name| is_migration(name)).take(1);
+    let scripts = scripts.keys().filter(|name| is_migration(name)).take(1);
     let scripts = scripts.map(|name| with_seed(format!("npm run {}", shell::quoted(name))));
 
     let in_folders =
@@ -60,12 +72,55 @@ pub(super) fn candidates(root: &Path, suite: &Suite, setup: &Setup) -> Vec<Migra
     let sql = patterns.find(|it| !it.contains("node_modules") && !paths::glob(root, it).is_empty());
 
     let mut all = Vec::new();
-    for migration in tools.chain(sql.map(Migration::Scripts)).chain(of_setup).chain(scripts) {
+    let guessed = tools.chain(sql.map(Migration::Scripts)).chain(of_setup).chain(scripts);
+    for migration in observed.map(command).into_iter().chain(guessed) {
         if !all.contains(&migration) {
             all.push(migration);
         }
     }
     all
+}
+
+/// The words that Glomers itself puts into a migration's command.
+pub(super) fn own_words() -> String {
+    TOOLS.map(|(_, line)| line).join(" ") + " sh -c cd npm run"
+}
+
+/// Whether a command line is that of a tool which changes a schema.
+pub(super) fn is_tool(layers: &[Layer<'_>]) -> bool {
+    let Some(Layer { name, arguments, .. }) = layers.last() else { return false };
+    let line = format!("{name} {}", arguments.join(" "));
+    let loads_file = ["mariadb", "mysql", "psql"].contains(name) && line.contains(".sql");
+    loads_file || is_migration(&line) && !paths::matches(GO_BETWEENS, name)
+}
+
+/// The shell's line that repeats these calls in the test's `directory`, where the test has
+/// `variables`. `None` if there are none.
+pub(super) fn repeat(calls: &[Exec], directory: &Path, variables: &Variables) -> Option<String> {
+    // An address is often in a variable, and may have a password.
+    let word =
+        |word: &String| match variables.iter().find(|it| it.1 == word && word.contains("://")) {
+            Some((name, _)) => format!("\"${name}\""),
+            None => shell::quoted(word),
+        };
+    let line = |call: &Exec| {
+        let is_own = |(name, value): &(&String, &String)| {
+            !is_of_tool(name) && variables.get(*name) != Some(value)
+        };
+        let own = call.variables.iter().filter(is_own);
+        let mut words = Vec::from_iter(own.map(|(name, value)| format!("{name}={}", word(value))));
+        // The shell has found such a program in the `PATH`.
+        let name = call.program.file_name().filter(|_| call.program.is_absolute());
+        words.push(shell::quoted(&name.unwrap_or(call.program.as_os_str()).to_string_lossy()));
+        words.extend(call.arguments.iter().map(word));
+        match paths::relative(directory, &call.directory).as_str() {
+            "." => words.join(" "),
+            other => format!("(cd {} && {})", shell::quoted(other), words.join(" ")),
+        }
+    };
+    let mut lines = Vec::from_iter(calls.iter().map(line));
+    lines.dedup();
+    (!lines.is_empty()).then(|| lines.join(" && "))
 }
 
 fn is_migration(line: &str) -> bool {
@@ -93,12 +148,13 @@ fn before_tests(line: &str) -> String {
 
 fn command(line: &str) -> Migration {
     let line = WRAPPERS.iter().find_map(|wrapper| line.strip_prefix(wrapper)).unwrap_or(line);
+    Migration::Command(as_command(line))
+}
+
+/// A shell's line as a command of the cluster file.
+pub(super) fn as_command(line: &str) -> String {
     let program = line.split(' ').next().unwrap_or_default();
     let needs_shell =
         program.contains(['/', '=']) || line.contains(['$', '|', '&', ';', '<', '>', '*', '#']);
-    Migration::Command(if needs_shell {
-        format!("sh -c {}", shell::quoted(line))
-    } else {
-        line.to_owned()
-    })
+    if needs_shell { format!("sh -c {}", shell::quoted(line)) } else { line.to_owned() }
 }

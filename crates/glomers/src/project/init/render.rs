@@ -1,171 +1,301 @@
-//! The text of a draft. Every credential in it is replaced by a stand-in of the same length, so
-//! the tests and their servers still agree.
+//! The files of a draft. The cluster file is meant to be committed, so it gets only the values that
+//! already are. All others go into env files that Git ignores.
 
-use std::fmt::{self, Display, Formatter};
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use glomers_protocol::text::escape;
-use glomers_workbench::internal::{Variables, escape_placeholders, split_reference};
-use glomers_world::internal::Secrets;
+use glomers_workbench::internal::{TEST, Variables, escape_placeholders, split_reference};
 
-use super::draft::Draft;
+use super::call::is_option;
+use super::draft::{Draft, Servers};
 use super::hosts::Host;
 use super::migrations::Migration;
-use crate::text::wrap;
+use super::observer::Observer;
+use super::suite;
+use super::variables::{has_default, reference};
+use crate::platform::system;
+use crate::project::paths;
+use crate::text::{shell, wrap};
 
-/// It is valid in hex, in base64 and in a URL.
-const STAND_IN: u8 = b'a';
+const PRIVATE_FOLDER: &str = ".glomers/env";
 const MAX_COLUMNS: usize = 100;
 
-struct Writer<'a, 'f> {
-    output: &'a mut Formatter<'f>,
-    secrets: Secrets,
+/// A cluster file, and the env files that it needs.
+#[derive(Debug, Default)]
+pub(crate) struct Files {
+    pub(crate) cluster: String,
+    /// The names of the values in the env files.
+    pub(crate) private_names: BTreeSet<String>,
+    /// The folder of those files, from the cluster file.
+    pub(crate) private_folder: String,
+    /// Their texts, by their paths from the cluster file.
+    pub(super) private: BTreeMap<String, String>,
 }
 
-impl Display for Draft {
-    fn fmt(&self, output: &mut Formatter<'_>) -> fmt::Result {
-        let mut writer = Writer { output, secrets: self.secrets() };
-        writer.comment(&format!("From {}.", self.source))?;
-        writer.comment("For the keys, run `glomers doc cluster-file`.")?;
-        writeln!(writer.output, "version = 4")?;
+struct Writer<'a> {
+    servers: &'a Servers,
+    files: Files,
+    /// The values of the current table that are not committed, by the names of their variables.
+    private: Variables,
+}
 
-        for (index, host) in self.hosts.iter().enumerate() {
-            let schema = match &self.migration {
-                Some((Migration::Scripts(pattern), owner)) if *owner == index => Some(pattern),
-                _ => None,
-            };
-            writer.host(host, schema)?;
+impl Files {
+    /// Replaces the env files of earlier drafts in the project `root`.
+    pub(crate) fn write_private(&self, root: &Path) -> io::Result<()> {
+        let folder = root.join(&self.private_folder);
+        paths::glob(&folder, "*.env").iter().try_for_each(fs::remove_file)?;
+        if self.private.is_empty() {
+            return Ok(());
         }
-        writer.test(self)?;
 
-        for (index, omission) in self.all_omissions().iter().enumerate() {
-            if index == 0 {
-                writeln!(writer.output)?;
-            }
-            writer.comment(&format!("Omitted {omission}."))?;
+        fs::create_dir_all(&folder)?;
+        fs::write(folder.join(".gitignore"), "*\n")?;
+        for (path, text) in &self.private {
+            system::create_private(&root.join(path))?.write_all(text.as_bytes())?;
         }
         Ok(())
     }
 }
 
 impl Draft {
-    /// Its omissions, including the credentials.
-    pub(crate) fn all_omissions(&self) -> Vec<String> {
-        let secrets = self.secrets();
-        let mut omissions = self.omissions.clone();
-        for (name, value) in self.settings() {
-            let omission = format!("the credential in {name}: it has a stand-in");
-            if masked(value, &secrets) != value && !omissions.contains(&omission) {
-                omissions.push(omission);
-            }
-        }
-        omissions.iter().map(|omission| masked(omission, &secrets)).collect()
-    }
+    /// `name` is that of the cluster file.
+    pub(crate) fn files(&self, name: &str) -> Files {
+        let mut writer = Writer::with_hosts(&self.servers, name, self.repairs.migration.as_ref());
+        writer.test(self);
 
-    /// Each variable, and each argument with the word before it.
-    fn settings(&self) -> impl Iterator<Item = (&str, &str)> {
-        let hosts = self.hosts.iter().map(|host| (&host.variables, &host.arguments));
-        hosts.chain([(&self.variables, &self.arguments)]).flat_map(|(variables, arguments)| {
-            let pairs = arguments.iter().zip(arguments.iter().skip(1));
-            let named =
-                variables.iter().chain(pairs).map(|(name, it)| (name.as_str(), it.as_str()));
-            named.chain(arguments.iter().filter_map(|argument| argument.split_once('=')))
-        })
-    }
-
-    fn secrets(&self) -> Secrets {
-        let mut secrets = Secrets::default();
-        for (name, mut value) in self.settings() {
-            let mut literal = String::new();
-            while let Some((before, _, after)) = split_reference(value) {
-                literal += before;
-                value = after;
-            }
-            secrets.add_variable(name, &(literal + value));
+        let guesses = self.guesses.iter().map(|guess| format!("Guessed {guess}."));
+        let omissions = self.omissions.iter().map(|omission| format!("Omitted {omission}."));
+        let mut remarks = Vec::from_iter(guesses.chain(omissions));
+        if !self.is_finished {
+            remarks.push("This is a draft: `glomers init` has not finished trying it.".to_owned());
         }
-        if let Some((Migration::Command(line), _)) = &self.migration {
-            line.split([' ', '\'', '"']).for_each(|word| secrets.add_variable("", word));
+        if !remarks.is_empty() {
+            writer.line("");
         }
-        secrets
+        remarks.iter().for_each(|remark| writer.comment(remark));
+        writer.files
     }
 }
 
-impl Writer<'_, '_> {
-    fn host(&mut self, host: &Host, schema: Option<&String>) -> fmt::Result {
-        writeln!(self.output, "\n[host.{}]", host.name)?;
-        self.key("builtin", &host.builtin)?;
-        self.list("args", &host.arguments)?;
-        self.list("init", &Vec::from_iter(host.init.iter().chain(schema).cloned()))?;
+impl Servers {
+    /// The files for an observation. Its cluster file has the shell's variables, so it must not be
+    /// written.
+    pub(super) fn files(&self, name: &str, observer: &Observer) -> Files {
+        let mut writer = Writer::with_hosts(self, name, None);
+        let command = format!("sh -c {}", shell::quoted(&observer.script));
+        writer.line("\n[test]\nrun = \"true\"");
+        writer.line(&format!("migrate = {}", quoted(&escape_placeholders(&command))));
+        for (name, value) in &observer.variables {
+            writer.line(&format!("env.{name} = {}", quoted(&escape_placeholders(value))));
+        }
+        writer.files
+    }
+}
+
+impl<'a> Writer<'a> {
+    fn with_hosts(
+        servers: &'a Servers,
+        name: &str,
+        migration: Option<&(Migration, usize)>,
+    ) -> Self {
+        let files =
+            Files { private_folder: private_folder(&servers.root, name), ..Files::default() };
+        let mut writer = Self { servers, files, private: Variables::new() };
+        writer.comment(&format!("From {}.", servers.source));
+        writer.comment("For the keys, run `glomers doc cluster-file`.");
+        writer.line("version = 4");
+
+        for (index, host) in servers.hosts.iter().enumerate() {
+            let schema = match migration {
+                Some((Migration::Scripts(pattern), owner)) if *owner == index => Some(pattern),
+                _ => None,
+            };
+            writer.host(host, schema);
+        }
+        writer
+    }
+
+    fn host(&mut self, host: &Host, schema: Option<&String>) {
+        self.line(&format!("\n[host.{}]", host.name));
+        self.key("builtin", &host.builtin);
+        self.arguments(&host.arguments, &self.servers.root);
+        self.list("init", &Vec::from_iter(host.init.iter().chain(schema).cloned()));
         if host.ports != [(host.server.port, host.server.port)] {
             let ports = host.ports.iter().map(|(port, target)| format!("{port}:{target}"));
-            self.list("ports", &Vec::from_iter(ports))?;
+            self.list("ports", &Vec::from_iter(ports));
         }
-        self.environment(&host.env_files, &host.variables)
+        self.environment(&host.name, host.env_files.clone(), &host.variables, &|_| false);
     }
 
-    fn test(&mut self, draft: &Draft) -> fmt::Result {
-        writeln!(self.output, "\n[test]")?;
-        self.key("runner", &draft.runner)?;
-        if draft.directory != "." {
-            self.key("directory", &draft.directory)?;
+    fn test(&mut self, draft: &Draft) {
+        let relative = |path: &PathBuf| paths::relative(&self.servers.root, path);
+        let (directory, files) =
+            (relative(&draft.directory), draft.environment.files.iter().map(relative).collect());
+
+        self.line("\n[test]");
+        self.key("runner", &draft.runner.name);
+        if directory != "." {
+            self.key("directory", &directory);
         }
-        self.list("tests", &draft.tests)?;
-        self.list("args", &draft.arguments)?;
-        if let Some((Migration::Command(line), _)) = &draft.migration {
-            self.key("migrate", line)?;
+        self.list("tests", &draft.tests);
+        self.arguments(&draft.arguments.to_words(), &draft.directory);
+        if let Some(command) = &draft.prepare {
+            self.key("prepare", command);
+        }
+        if let Some((Migration::Command(command), _)) = &draft.repairs.migration {
+            self.migration(command);
         }
         if !draft.repeats {
-            writeln!(
-                self.output,
-                "repeat = false # A second execution fails on the first one's data."
-            )?;
+            self.line("repeat = false # A second execution fails on the first one's data.");
         }
-        self.environment(&draft.env_files, &draft.variables)
+        self.environment(TEST, files, &draft.environment.variables, &|it| {
+            has_default(draft.runner, it)
+        });
     }
 
-    fn environment(&mut self, files: &[String], variables: &Variables) -> fmt::Result {
-        match files {
-            [file] => self.key("env-file", file)?,
-            _ => self.list("env-file", files)?,
-        }
-        for (name, value) in variables {
-            if *value == format!("${{{name}}}") {
-                continue;
+    /// The names of options and of existing files are not values.
+    fn arguments(&mut self, arguments: &[String], directory: &Path) {
+        let mut words = Vec::new();
+        for word in arguments {
+            let (option, value) = match word.split_once('=') {
+                Some((name, value)) if is_option(name) => (format!("{name}="), value),
+                None if is_option(word)
+                    && word.chars().all(|it| it == '-' || it.is_ascii_lowercase()) =>
+                {
+                    (word.clone(), "")
+                }
+                _ => (String::new(), word.as_str()),
+            };
+            if self.is_committed(value) || directory.join(value).exists() {
+                words.push(word.clone());
+            } else {
+                let name = format!("ARGUMENT_{}", self.private.len() + 1);
+                words.push(option + &reference(&name));
+                self.private.insert(name, value.to_owned());
             }
-            let is_bare = name.chars().all(|it| it.is_ascii_alphanumeric() || "_-".contains(it));
-            self.key(&format!("env.{}", if is_bare { name.clone() } else { quoted(name) }), value)?;
         }
-        Ok(())
+        self.list("args", &words);
     }
 
-    fn key(&mut self, key: &str, value: &str) -> fmt::Result {
-        writeln!(self.output, "{key} = {}", self.value(value))
+    fn migration(&mut self, command: &str) {
+        if self.is_committed(command) {
+            return self.key("migrate", command);
+        }
+        self.private.insert("MIGRATION".to_owned(), command.to_owned());
+        self.key("migrate", r#"sh -c 'eval "$MIGRATION"'"#);
+    }
+
+    /// Ends the table of the host `owner`. An env file does not override a default of a built-in, so
+    /// such a variable needs a reference.
+    fn environment(
+        &mut self,
+        owner: &str,
+        mut files: Vec<String>,
+        variables: &Variables,
+        has_default: &dyn Fn(&str) -> bool,
+    ) {
+        let mut public = Variables::new();
+        for (name, value) in variables {
+            let is_committed = self.is_committed(value);
+            if !is_committed {
+                self.private.insert(name.clone(), value.clone());
+            }
+            if is_committed && *value != reference(name) {
+                public.insert(name.clone(), value.clone());
+            } else if has_default(name) {
+                public.insert(name.clone(), reference(name));
+            }
+        }
+
+        let private = std::mem::take(&mut self.private);
+        if !private.is_empty() {
+            let path = format!("{}/{owner}.env", self.files.private_folder);
+            let line = |(name, value): (&String, &String)| env_line(name, value, !files.is_empty());
+            self.files.private.insert(path.clone(), private.iter().map(line).collect());
+            self.files.private_names.extend(private.into_keys());
+            files.push(path);
+        }
+
+        match &files[..] {
+            [file] => self.key("env-file", file),
+            _ => self.list("env-file", &files),
+        }
+        for (name, value) in public {
+            let is_bare = name.chars().all(|it| it.is_ascii_alphanumeric() || "_-".contains(it));
+            self.key(&format!("env.{}", if is_bare { name } else { quoted(&name) }), &value);
+        }
+    }
+
+    /// References and the project's own path don't count.
+    fn is_committed(&self, value: &str) -> bool {
+        let (mut literal, mut rest) = (String::new(), value);
+        while let Some((before, _, after)) = split_reference(rest) {
+            literal.extend([before, " "]);
+            rest = after;
+        }
+        let literal = (literal + rest).replace(&*self.servers.root.to_string_lossy(), " ");
+        literal.trim().is_empty() || self.servers.origins.is_committed(literal.trim())
+    }
+
+    fn key(&mut self, key: &str, value: &str) {
+        self.line(&format!("{key} = {}", self.value(value)));
     }
 
     /// Writes nothing if it is empty.
-    fn list(&mut self, key: &str, values: &[String]) -> fmt::Result {
+    fn list(&mut self, key: &str, values: &[String]) {
         let values = Vec::from_iter(values.iter().map(|value| self.value(value)));
         let line = format!("{key} = [{}]", values.join(", "));
         match line.len() {
-            _ if values.is_empty() => Ok(()),
-            ..=MAX_COLUMNS => writeln!(self.output, "{line}"),
-            _ => writeln!(self.output, "{key} = [\n    {},\n]", values.join(",\n    ")),
+            _ if values.is_empty() => {}
+            ..=MAX_COLUMNS => self.line(&line),
+            _ => self.line(&format!("{key} = [\n    {},\n]", values.join(",\n    "))),
         }
     }
 
-    fn comment(&mut self, text: &str) -> fmt::Result {
+    fn comment(&mut self, text: &str) {
         let text = escape(&text.replace(['\n', '\r'], " ")).into_owned();
-        writeln!(self.output, "{}", wrap::reflow(&text, "# ", "# ", MAX_COLUMNS).trim_end())
+        self.line(wrap::reflow(&text, "# ", "# ", MAX_COLUMNS).trim_end());
     }
 
+    fn line(&mut self, text: &str) {
+        self.files.cluster.extend([text, "\n"]);
+    }
+
+    /// The file must work in every checkout of the project.
     fn value(&self, text: &str) -> String {
-        quoted(&escape_placeholders(&masked(text, &self.secrets)))
+        let root = self.servers.root.to_string_lossy();
+        if text == root {
+            return quoted("{here}");
+        }
+        let parts = text.split(&format!("{root}/")).map(escape_placeholders).collect::<Vec<_>>();
+        quoted(&parts.join("{here}/"))
     }
 }
 
-fn masked(text: &str, secrets: &Secrets) -> String {
-    let mut bytes = Vec::from(text);
-    secrets.mask_with(STAND_IN, &mut bytes);
-    String::from_utf8_lossy(&bytes).into_owned()
+/// The first folder that no other cluster file of the project uses.
+fn private_folder(root: &Path, own_name: &str) -> String {
+    let others = paths::glob(root, "*.toml").into_iter().filter(|path| !path.ends_with(own_name));
+    let others = String::from_iter(others.map(|path| suite::read(&path)));
+    let numbered = (2..).map(|number| format!("{PRIVATE_FOLDER}-{number}"));
+    let mut folders = [PRIVATE_FOLDER.to_owned()].into_iter().chain(numbered);
+    folders.find(|folder| !others.contains(&format!("{folder}/"))).expect("the numbers don't end")
+}
+
+/// `${NAME}` stays a reference if the host `has_files` before this one.
+fn env_line(name: &str, mut value: &str, has_files: bool) -> String {
+    let escaped = |text: &str| {
+        let pairs = [("\\", "\\\\"), ("\"", "\\\""), ("$", "\\$"), ("\n", "\\n"), ("\r", "\\r")];
+        pairs.iter().fold(text.to_owned(), |text, (plain, escaped)| text.replace(plain, escaped))
+    };
+    let mut text = String::new();
+    while let Some((before, name, after)) = split_reference(value).filter(|_| has_files) {
+        text += &(escaped(before) + &reference(name));
+        value = after;
+    }
+    format!("{name}=\"{text}{}\"\n", escaped(value))
 }
 
 fn quoted(text: &str) -> String {

@@ -1,13 +1,13 @@
-//! Finds a project's runner, and ranks its files by how likely they are to reach a database. The
-//! rank only decides the order in which they are tried.
+//! Ranks a runner's files by how likely they are to reach a database, and guesses the runner of a
+//! project. The rank only decides the order in which they are tried.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::Read;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
-use glomers_workbench::internal::Variables;
+use globset::GlobMatcher;
 
 use crate::project::paths;
 use crate::project::runners::{self, Detection, FileOption, Runner, Unit};
@@ -63,96 +63,151 @@ const CONTAINER_LIBRARIES: [&str; 6] = [
     "github.com/moby/moby",
 ];
 
+/// A runner's tests in one directory.
 #[derive(Debug, Clone)]
 pub(super) struct Suite {
     pub(super) runner: &'static Runner,
     pub(super) directory: PathBuf,
-    /// The values for the key `tests`, the most promising first.
-    pub(super) candidates: Vec<String>,
-    /// What the project's own command for its tests passes to the runner.
-    pub(super) arguments: Vec<String>,
-    pub(super) variables: Variables,
-    /// The scripts of its package.json, by their names.
-    pub(super) scripts: BTreeMap<String, String>,
+    /// The most promising comes first.
+    files: Vec<TestFile>,
     /// The text of its manifests.
     pub(super) manifests: String,
-    /// The text of the files whose paths suggest that they configure it.
-    pub(super) settings: String,
-    score: i32,
 }
 
-/// The suite that is most likely to reach a database, in the project or in a folder of it.
-/// `commands` are the lines of its workflow.
-pub(super) fn detect(root: &Path, commands: &[String]) -> Option<Suite> {
-    let files = paths::own_files(root);
-
-    let folders =
-        paths::children(root).into_iter().filter(|it| it.is_dir() && !paths::is_foreign(it));
-    let mut suites = Vec::new();
-    for directory in [root.to_owned()].into_iter().chain(folders) {
-        suites.extend(runners::ALL.iter().filter_map(|it| Suite::of(it, &directory, &files)));
-    }
-
-    // A folder with its own manifest knows better than the root how to run the same files.
-    let rank = |suite: &Suite| Reverse((suite.score, suite.directory != root));
-    let mut suite = suites.into_iter().min_by_key(rank)?;
-    suite.copy_options(commands);
-
-    let own = files.iter().filter_map(|path| path.strip_prefix(&suite.directory).ok());
-    let is_setting = |path: &&Path| SETTINGS.iter().any(|it| path.to_string_lossy().contains(it));
-    // A tool's own file, such as vitest.config.ts, only changes its reports on GitHub.
-    let is_of_tool = |path: &Path| path.to_string_lossy().contains(".config.");
-    let settings = own.filter(is_setting).filter(|path| !is_of_tool(path)).take(MAX_SETTINGS);
-    suite.settings = settings.map(|path| read(&suite.directory.join(path))).collect();
-    Some(suite)
+#[derive(Debug, Clone)]
+struct TestFile {
+    /// It is relative to the suite's directory.
+    path: PathBuf,
+    score: i32,
+    /// The option that it needs, such as a build tag of Go.
+    option: Option<String>,
 }
 
 impl Suite {
-    fn of(runner: &'static Runner, directory: &Path, files: &[PathBuf]) -> Option<Self> {
-        let Detection { signs, manifests, dependency, tests, cases, .. } = &runner.detection;
-        let found = manifests.iter().flat_map(|pattern| paths::glob(directory, pattern));
-        let manifests = String::from_iter(found.map(|path| read(&path)));
-        let has_sign = signs.iter().any(|sign| directory.join(sign).exists());
-        if !has_sign && !dependency.iter().any(|it| manifests.contains(it)) {
-            return None;
+    /// The suite that is most likely to reach a database, in the project or in a folder of it.
+    /// `files` are all of the project's.
+    pub(super) fn guess(root: &Path, files: &[PathBuf]) -> Option<Self> {
+        let folders =
+            paths::children(root).into_iter().filter(|it| it.is_dir() && !paths::is_foreign(it));
+        let mut suites = Vec::new();
+        for directory in [root.to_owned()].into_iter().chain(folders) {
+            let used = runners::ALL.iter().filter(|runner| is_used(runner, &directory));
+            suites.extend(used.map(|runner| Self::new(runner, &directory, files)));
         }
 
-        let mut suite = Self {
-            runner,
-            directory: directory.to_owned(),
-            candidates: Vec::new(),
-            arguments: Vec::new(),
-            variables: Variables::new(),
-            scripts: scripts(directory),
-            manifests,
-            settings: String::new(),
-            score: 0,
-        };
-        let mut ranked = Vec::new();
-        for path in files.iter().filter_map(|path| path.strip_prefix(directory).ok()) {
-            if !tests.iter().any(|pattern| has_ending(path, pattern)) {
-                continue;
-            }
-            let text = read(&directory.join(path));
+        // A folder with its own manifest knows better than the root how to run the same files.
+        suites.retain(|suite| !suite.is_empty());
+        suites.into_iter().min_by_key(|suite| Reverse((suite.score(), suite.directory != root)))
+    }
+
+    /// The runner's tests among the project's `files`.
+    pub(super) fn new(runner: &'static Runner, directory: &Path, files: &[PathBuf]) -> Self {
+        let anywhere =
+            |pattern: &String| paths::matcher(&format!("**/{}", pattern.replace('/', "/**/")));
+        let patterns: Vec<GlobMatcher> =
+            runner.detection.tests.iter().filter_map(anywhere).collect();
+        let relative = files.iter().filter_map(|path| path.strip_prefix(directory).ok());
+        let tests = relative.filter(|path| patterns.iter().any(|it| it.is_match(path)));
+
+        let manifests = manifests(runner, directory);
+        let mut suite =
+            Self { runner, directory: directory.to_owned(), files: Vec::new(), manifests };
+        suite.add(tests.filter(|path| !path.iter().any(|part| part == "testdata")));
+        suite
+    }
+
+    fn add<'a>(&mut self, paths: impl Iterator<Item = &'a Path>) {
+        let Detection { cases, file_option, .. } = &self.runner.detection;
+        for path in paths {
+            let text = read(&self.directory.join(path));
             if cases.is_empty() || cases.iter().any(|case| text.contains(case)) {
-                let option = runner.detection.file_option.as_ref().and_then(|it| it.of(&text));
-                ranked.push((Reverse(score(path, &text.to_lowercase())), path, option));
+                let option = file_option.as_ref().and_then(|it| it.of(&text));
+                let score = score(path, &text.to_lowercase());
+                self.files.push(TestFile { path: path.to_owned(), score, option });
             }
         }
-        if ranked.is_empty() {
-            return None;
-        }
+        self.files.sort_by_key(|file| Reverse(file.score));
+    }
 
-        ranked.sort();
-        suite.score = ranked.iter().take(SCORED_FILES).map(|(score, ..)| score.0.max(0)).sum();
-        suite.arguments.extend(ranked.iter().find_map(|(.., option)| option.clone()));
-        for (_, path, _) in ranked {
-            let name = runner.detection.unit.name(directory, path);
-            if !suite.candidates.contains(&name) {
-                suite.candidates.push(name);
-            }
+    pub(super) fn is_empty(&self) -> bool {
+        self.files.is_empty()
+    }
+
+    pub(super) fn score(&self) -> i32 {
+        self.files.iter().take(SCORED_FILES).map(|file| file.score.max(0)).sum()
+    }
+
+    /// The values for the key `tests`, the most promising first.
+    pub(super) fn candidates(&self) -> Vec<String> {
+        let names =
+            self.files.iter().map(|it| self.runner.detection.unit.name(&self.directory, &it.path));
+        let mut seen = BTreeSet::new();
+        names.filter(|name| seen.insert(name.clone())).collect()
+    }
+
+    /// The option that its most promising files need.
+    pub(super) fn option(&self) -> Option<&String> {
+        self.files.iter().find_map(|file| file.option.as_ref())
+    }
+
+    /// Whether an operand of the runner names any of its files.
+    pub(super) fn is_selected_by(&self, operand: &str) -> bool {
+        !self.selected_by(operand).is_empty()
+    }
+
+    /// Keeps the files that the operands of the runner name, unless they name none.
+    pub(super) fn narrow(&mut self, operands: &[String]) {
+        // A file that the project names is a test, whatever it is called.
+        let named = operands.iter().map(|operand| Path::new(operand.trim_start_matches("./")));
+        let is_new = |path: &&Path| {
+            self.directory.join(path).is_file() && !self.is_selected_by(&path.to_string_lossy())
+        };
+        let new = Vec::from_iter(named.filter(is_new));
+        self.add(new.into_iter());
+
+        let selected = BTreeSet::from_iter(operands.iter().flat_map(|it| self.selected_by(it)));
+        if !selected.is_empty() {
+            self.files.retain(|file| selected.contains(&file.path));
         }
-        Some(suite)
+    }
+
+    /// An operand is a path, a wildcard, a module or a package. Otherwise it may be part of a path.
+    fn selected_by(&self, operand: &str) -> Vec<PathBuf> {
+        let unit = self.runner.detection.unit;
+        if matches!(unit, Unit::Target | Unit::Class) {
+            return Vec::new();
+        }
+        let operand = operand.split("::").next().unwrap_or(operand).trim_end_matches("...");
+        let operand =
+            Path::new(operand).strip_prefix(&self.directory).unwrap_or(Path::new(operand));
+        let start = PathBuf::from_iter(operand.components().filter(|it| *it != Component::CurDir));
+        let text = start.to_string_lossy();
+        let (wildcard, module) = (paths::matcher(&text), PathBuf::from(text.replace('.', "/")));
+
+        let is_named = |path: &Path| match unit {
+            _ if path.starts_with(&start) => true,
+            Unit::Module => {
+                path.starts_with(&module) || module.starts_with(path.with_extension(""))
+            }
+            Unit::Package => path.parent().is_some_and(|it| it != "" && start.ends_with(it)),
+            _ => wildcard.as_ref().is_some_and(|it| it.is_match(path)),
+        };
+        let is_part =
+            |path: &Path| matches!(unit, Unit::File) && path.to_string_lossy().contains(&*text);
+        let all = || self.files.iter().map(|file| file.path.clone());
+        let named = Vec::from_iter(all().filter(|path| is_named(path)));
+        if named.is_empty() { all().filter(|path| is_part(path)).collect() } else { named }
+    }
+
+    /// The text of those of the project's `files` whose paths suggest that they configure it.
+    pub(super) fn settings(&self, files: &[PathBuf]) -> String {
+        let own = files.iter().filter_map(|path| path.strip_prefix(&self.directory).ok());
+        let is_setting =
+            |path: &&Path| SETTINGS.iter().any(|it| path.to_string_lossy().contains(it));
+        // A tool's own file, such as vitest.config.ts, only changes its reports on GitHub.
+        let is_of_tool = |path: &Path| path.to_string_lossy().contains(".config.");
+        let settings = own.filter(is_setting).filter(|path| !is_of_tool(path)).take(MAX_SETTINGS);
+        settings.map(|path| read(&self.directory.join(path))).collect()
     }
 
     /// The dependency with which it may start containers. Only a run shows whether a test does,
@@ -161,46 +216,18 @@ impl Suite {
         let mut direct = self.manifests.lines().filter(|line| !line.ends_with("// indirect"));
         direct.find_map(|line| CONTAINER_LIBRARIES.into_iter().find(|it| line.contains(it)))
     }
+}
 
-    /// Takes the variables and the known options from the project's own command.
-    fn copy_options(&mut self, commands: &[String]) {
-        let Detection { commands: known, options, loaders, .. } = &self.runner.detection;
-        let command = known[0].split(' ').next().unwrap_or_default();
-        let is_used = |(call, _): &(&String, _)| self.manifests.contains(call.as_str());
-        self.arguments.extend(loaders.iter().filter(is_used).map(|(_, option)| option.clone()));
+/// Whether the files of a directory suggest a runner.
+fn is_used(runner: &Runner, directory: &Path) -> bool {
+    let Detection { signs, dependency, .. } = &runner.detection;
+    signs.iter().any(|sign| directory.join(sign).exists())
+        || dependency.as_ref().is_some_and(|it| manifests(runner, directory).contains(it))
+}
 
-        let mut scripts = Vec::from_iter(self.scripts.iter().filter(|it| it.0.contains("test")));
-        scripts.sort_by_key(|(name, _)| !name.contains("integration") && !name.contains("e2e"));
-        let lines = scripts.into_iter().map(|(_, line)| line).chain(commands);
-        let lines =
-            lines.flat_map(|line| line.split(['&', '|', ';'])).flat_map(crate::text::shell::split);
-        let is_runner = |word: &String| {
-            let program = word.rsplit('/').next().unwrap_or(word);
-            program.trim_end_matches(".js").trim_start_matches('_') == command
-        };
-        let mut calls = lines.filter(|words| !words.iter().any(|word| word.contains("install")));
-        let Some(words) = calls.find(|words| words.iter().any(is_runner)) else { return };
-
-        let (before, after) = words.split_at(words.iter().position(is_runner).unwrap_or_default());
-        for (name, value) in before.iter().filter_map(|word| word.split_once('=')) {
-            if !name.starts_with('-') && !value.contains('$') {
-                self.variables.insert(name.to_owned(), value.to_owned());
-            }
-        }
-        if before.iter().any(|word| word == "--experimental-vm-modules") {
-            self.variables.insert("NODE_OPTIONS".into(), "--experimental-vm-modules".into());
-        }
-
-        for (index, word) in after.iter().enumerate() {
-            let has_value = |option: &String| option.ends_with('=') && word.starts_with(option);
-            if options.contains(word) || options.iter().any(has_value) {
-                self.arguments.push(word.clone());
-            } else if options.contains(&format!("{word}=")) {
-                self.arguments.extend(after[index..].iter().take(2).cloned());
-            }
-        }
-        self.arguments.dedup();
-    }
+fn manifests(runner: &Runner, directory: &Path) -> String {
+    let found = runner.detection.manifests.iter().flat_map(|it| paths::glob(directory, it));
+    found.map(|path| read(&path)).collect()
 }
 
 impl FileOption {
@@ -261,14 +288,8 @@ fn score(path: &Path, text: &str) -> i32 {
     of_text + weight(&PATH_HINTS, &path.to_string_lossy().to_lowercase())
 }
 
-/// Whether a file's name matches a pattern. A folder in the pattern may be anywhere in its path.
-fn has_ending(path: &Path, pattern: &str) -> bool {
-    let (folder, name) = pattern.split_once('/').unwrap_or(("", pattern));
-    paths::matches(name, &path.file_name().unwrap_or_default().to_string_lossy())
-        && (folder.is_empty() || path.iter().any(|part| part == folder))
-}
-
-fn scripts(directory: &Path) -> BTreeMap<String, String> {
+/// The scripts of a package.json, by their names.
+pub(super) fn scripts(directory: &Path) -> BTreeMap<String, String> {
     let manifest: serde_json::Value =
         serde_json::from_str(&read(&directory.join("package.json"))).unwrap_or_default();
     serde_json::from_value(manifest["scripts"].clone()).unwrap_or_default()

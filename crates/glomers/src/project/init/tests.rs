@@ -1,23 +1,97 @@
 use std::fs;
+use std::process::Command;
 
+use glomers_workbench::internal::{Variables, read_env_file};
+use glomers_world::internal::exec_filter::{Disposition, Exec};
 use insta::assert_snapshot;
+use tempfile::TempDir;
 
-use super::service::parse_ports;
+use super::command::TestCommand;
+use super::observer::Observation;
 use super::*;
+use crate::project::{runners, servers};
 
-/// The draft of a project with these files and a test in Go, or its error.
-fn draft_of(files: &[(&str, &str)]) -> String {
-    try_draft(files).map_or_else(|error| error, |draft| draft.to_string())
+const REDIS: (&str, &str) = ("compose.yaml", "services: {cache: {image: redis}}");
+const WORKFLOW: &str = ".github/workflows/ci.yml";
+
+/// A project with a test in Go.
+struct Project(TempDir);
+
+impl Project {
+    fn new(files: &[(&str, &str)]) -> Self {
+        let project = Self(tempfile::tempdir().unwrap());
+        project.write(&[("go.mod", ""), ("a_test.go", "func TestA")]);
+        project.write(files);
+        project
+    }
+
+    /// The same, with a repository that tracks these files.
+    fn committed(files: &[(&str, &str)]) -> Self {
+        let project = Self::new(files);
+        for arguments in [["init", "-q"], ["add", "."]] {
+            let status = Command::new("git").args(arguments).current_dir(project.root()).status();
+            assert!(status.unwrap().success());
+        }
+        project
+    }
+
+    fn root(&self) -> &Path {
+        self.0.path()
+    }
+
+    fn write(&self, files: &[(&str, &str)]) {
+        for (path, text) in files {
+            let path = self.root().join(path);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, text).unwrap();
+        }
+    }
+
+    fn recipe(&self) -> Recipe {
+        read(self.root(), None, &[]).unwrap().remove(0)
+    }
+
+    fn guess(&self) -> Draft {
+        self.recipe().guessed_draft().unwrap()
+    }
+
+    /// A line such as `A=b go test`, as if a command had executed it.
+    fn exec(&self, line: &str) -> Exec {
+        let words = shlex::split(line).unwrap();
+        let variables = Variables::from_iter(
+            words.iter().map_while(|it| it.split_once('=')).map(|(a, b)| (a.into(), b.into())),
+        );
+        let (program, arguments) = words[variables.len()..].split_first().unwrap();
+        let (program, arguments) = (program.into(), arguments.to_vec());
+        Exec { program, arguments, variables, directory: self.root().to_owned() }
+    }
+
+    /// The recipe after a command that has read some files, and executed these lines.
+    fn observe(&self, read: &[&str], lines: &[&str]) -> Recipe {
+        let mut observation = Observation::default();
+        observation.add(self.exec("INHERITED=1 sh"));
+        for line in lines {
+            observation.add(self.exec(line));
+        }
+        observation.read = read.iter().map(|name| self.root().join(name)).collect();
+        let mut recipe = self.recipe();
+        recipe.add(TestCommand::default(), observation).unwrap();
+        recipe
+    }
+
+    fn draft_after(&self, read: &[&str], lines: &[&str]) -> Draft {
+        self.observe(read, lines).drafts().unwrap().remove(0)
+    }
 }
 
-fn try_draft(files: &[(&str, &str)]) -> Result<Draft, String> {
-    let project = tempfile::tempdir().unwrap();
-    for (path, text) in [("go.mod", ""), ("a_test.go", "func TestA")].iter().chain(files) {
-        let path = project.path().join(path);
-        fs::create_dir_all(path.parent().unwrap()).unwrap();
-        fs::write(path, text).unwrap();
-    }
-    draft(project.path(), None)
+/// The tables of the cluster file, followed by its remarks.
+fn text(draft: &Draft) -> String {
+    let text = Draft { is_finished: true, ..draft.clone() }.files("cluster.toml").cluster;
+    text[text.find("[host").unwrap()..].to_owned()
+}
+
+fn variable<'a>(draft: &'a Draft, name: &str) -> Option<&'a str> {
+    draft.environment.variables.get(name).map(String::as_str)
 }
 
 #[test]
@@ -28,111 +102,148 @@ fn every_built_in_can_be_read() {
     }
     for runner in runners::ALL.iter() {
         assert!(runner.files().all(|(_, text)| !text.is_empty()), "{}", runner.name);
+        let runners::Detection { options, needless_options, selecting_options, tests, .. } =
+            &runner.detection;
+        for pattern in [options, needless_options, selecting_options, tests].into_iter().flatten() {
+            assert!(paths::matcher(pattern).is_some(), "{pattern}");
+        }
     }
 }
 
 #[test]
-fn the_ports_of_the_specification_are_read() {
-    for (text, expected) in [
-        ("3000", &[(3000, 3000)][..]),
-        ("3000-3001", &[(3000, 3000), (3001, 3001)]),
-        ("9090-9091:8080-8081", &[(9090, 8080), (9091, 8081)]),
-        ("49100:22", &[(49100, 22)]),
-        ("8000-9000:80", &[(8000, 80)]),
-        ("127.0.0.1:8001:8001", &[(8001, 8001)]),
-        ("127.0.0.1:5000-5001:5000-5001", &[(5000, 5000), (5001, 5001)]),
-        ("::1:6000:6000", &[(6000, 6000)]),
-        ("[::1]:6001:6001", &[(6001, 6001)]),
-        ("6060:6060/udp", &[]),
-    ] {
-        assert_eq!(parse_ports(text).as_deref(), Some(expected), "{text}");
-    }
-    assert_eq!(parse_ports("http"), None);
-}
-
-#[test]
-fn compose_files_are_merged_and_no_secret_is_copied() {
-    let base = r#"
-x-defaults: &defaults
-  environment: &variables
-    POSTGRES_USER: ${DB_USER:-app}
-    POSTGRES_PASSWORD: Walrus-4711
-services:
-  db:
-    <<: *defaults
-    image: docker.io/library/postgres:${TAG:-17.2}-alpine@sha256:00
-    command: postgres -c fsync=off -c max_connections=200 -c config_file=/etc/pg.conf
-    ports: [8080:80]
-    volumes: [data:/var/lib/postgresql/data, "./sql:/docker-entrypoint-initdb.d:ro"]
-  test:
-    image: redis
-    command: [--requirepass, "${PASSWORD:?set it}", --appendonly, "no"]
-  my.sql:
-    image: mysql:8
-    environment: [MYSQL_ROOT_PASSWORD=Kettle-4711, MYSQL_DATABASE, TZ=UTC, MYSQL_USER=old]
-  queue:
-    image: rabbitmq:4
-    environment: {A: "${MISSING:?}"}
-  debug: {image: redis, profiles: [debug]}
-  web: {build: ., extends: {service: queue}}
-"#;
-    let changes = r#"
-services:
-  db:
-    ports: !override [{target: 5432, published: "5433", host_ip: 127.0.0.1}]
-    environment: {POSTGRES_DB: "{name}"}
-  my.sql:
-    environment: {MYSQL_USER: !reset null}
-"#;
-    let text = draft_of(&[
-        ("compose.yaml", base),
-        ("compose.override.yaml", changes),
-        (".env", "PASSWORD=letmein\r\nMYSQL_DATABASE=shop\r\n"),
-        ("sql/1.sql", ""),
+#[ignore = "needs Git"]
+fn only_committed_values_reach_the_cluster_file() {
+    let compose = "services:
+  db: {image: mysql, environment: {MYSQL_ROOT_PASSWORD: dev_Password1, MYSQL_USER: '${NAME}'}}
+  cache: {image: redis, command: --maxmemory 1gb}";
+    let makefile =
+        "URL = mysql://root:$(PASSWORD)@db/shop\nPASSWORD = dev_Password1\nKEY = example";
+    let readme = "A sunflower is a plant.";
+    let project = Project::committed(&[
+        ("compose.yaml", compose),
+        ("Makefile", makefile),
+        ("README", readme),
     ]);
-    assert!(["Walrus", "Kettle", "letmein"].iter().all(|secret| !text.contains(secret)), "{text}");
-    assert_snapshot!(text, @r#"
-    # From compose.yaml and compose.override.yaml.
-    # For the keys, run `glomers doc cluster-file`.
-    version = 4
+    project.write(&[
+        (".env", "NAME=walrus"),
+        ("local.mk", "include Makefile\nMAIL = sunflower"),
+        ("Makefile", &makefile.replace("example", "edited")),
+        (
+            "compose.override.yaml",
+            "services: {db: {environment: {MYSQL_PASSWORD: plum}}, cache: {command: --masterauth pear}}",
+        ),
+    ]);
+    let line = r#"URL=mysql://root:dev_Password1@db/shop MAIL=sunflower KEY=edited
+        DSN=https://Kettle47@db/shop 'ODD=a"$b\c ${d}' INHERITED=1 go test -token=Teapot42"#;
+    let draft = project.draft_after(&["Makefile", "local.mk"], &[line]);
+
+    assert_snapshot!(text(&draft), @r#"
+    [host.cache]
+    builtin = "redis"
+    args = ["--masterauth", "${ARGUMENT_1}"]
+    env-file = ".glomers/env/cache.env"
 
     [host.db]
-    builtin = "postgres:17"
-    args = ["-c", "max_connections=200"]
-    init = ["sql"]
-    ports = ["5433:5432"]
-    env.POSTGRES_DB = "{{name}}"
-    env.POSTGRES_USER = "app"
-
-    [host.my-sql]
-    builtin = "mysql:8"
-    env-file = ".env"
-    env.MYSQL_ROOT_PASSWORD = "aaaaaaaaaaa"
-
-    [host.test-server]
-    builtin = "redis"
-    args = ["--requirepass", "${PASSWORD}"]
-    env-file = ".env"
+    builtin = "mysql"
+    env-file = [".env", ".glomers/env/db.env"]
+    env.MYSQL_ROOT_PASSWORD = "dev_Password1"
+    env.MYSQL_USER = "${NAME}"
 
     [test]
     runner = "go"
     tests = ["./"]
-    env-file = ".env"
-
-    # Omitted what the service web `extends`: to resolve it, pass the output of `docker compose config`
-    # with --from.
-    # Omitted the option fsync of db: a sweep needs the data to survive a kill.
-    # Omitted the argument config_file of db: it is a path in the container.
-    # Omitted the service debug: it runs only in the profile debug.
-    # Omitted the variable TZ of my.sql: the built-in server does not read it.
-    # Omitted the service queue: rabbitmq is not a built-in server.
-    # Omitted the option appendonly of test: a sweep needs the data to survive a kill.
-    # Omitted the service web: it is built from the project.
-    # Omitted the credential in MYSQL_ROOT_PASSWORD: it has a stand-in.
+    args = ["-token=${ARGUMENT_1}"]
+    env-file = ".glomers/env/test.env"
+    env.URL = "mysql://root:dev_Password1@db/shop"
     "#);
+    draft.files("cluster.toml").write_private(project.root()).unwrap();
+    let mut private = Variables::new();
+    read_env_file(&project.root().join(".glomers/env/test.env"), &mut private).unwrap();
+    let expected =
+        ["Teapot42", "https://Kettle47@db/shop", "edited", "sunflower", r#"a"$b\c ${d}"#];
+    assert_eq!(Vec::from_iter(private.values()), expected);
 }
 
 #[test]
+fn without_a_repository_no_value_is_committed() {
+    let project = Project::new(&[REDIS, ("Makefile", "test:\n\tKEY=walrus go test")]);
+    let files = project.draft_after(&["Makefile"], &["KEY=walrus go test"]).files("cluster.toml");
+    assert!(!files.cluster.contains("walrus") && files.private_names.contains("KEY"));
+}
+
+#[test]
+fn an_env_file_is_named_only_for_the_values_that_its_reader_has_given() {
+    let files = [REDIS, (".env.test", "A=1\nHASH=$2b$10$Qx"), (".env", "A=2\nOTHER=3")];
+    let project = Project::new(&files);
+    let draft = project.draft_after(&[".env", ".env.test"], &["A=1 'HASH=$2b$10$Qx' go test"]);
+    assert_eq!(draft.environment.files, [project.root().join(".env.test")]);
+    assert_eq!(Vec::from_iter(draft.environment.variables.values()), ["$2b$10$Qx"]);
+}
+
+#[test]
+fn a_file_that_no_command_loads_is_only_a_later_guess() {
+    let project = Project::new(&[REDIS, (".env", "A=1")]);
+    let drafts = project.observe(&[], &["go test"]).drafts().unwrap();
+    assert!(drafts[0].environment.files.is_empty() && drafts[0].guesses.is_empty());
+    assert_eq!(drafts[1].guesses, ["that the tests need the variables of .env"]);
+}
+
+#[test]
+fn a_call_is_tried_with_its_own_files_and_the_likeliest_first() {
+    let files =
+        [REDIS, ("unit/a_test.go", "func TestA"), ("it/a_test.go", "func TestA sql insert")];
+    let lines = ["A=1 go test ./unit", "A=2 go test -tags it -run A example.com/shop/it"];
+    let drafts = Project::new(&files).observe(&[], &lines).drafts().unwrap();
+    let describe = |draft: &Draft| (draft.candidates.clone(), draft.arguments.to_words().join(" "));
+    assert_eq!(describe(&drafts[0]), (vec!["./it".to_owned()], "-tags it".to_owned()));
+    assert_eq!(describe(&drafts[1]), (vec!["./unit".to_owned()], String::new()));
+    assert!(drafts[0].omissions[0].starts_with("the option -run"));
+}
+
+#[test]
+fn what_precedes_the_runner_is_skipped_or_repeated() {
+    let project = Project::new(&[REDIS, (".env.ci", "")]);
+    for (line, expected) in [
+        ("npm ci", Disposition::Skip),
+        ("python3 -m pip install .", Disposition::Skip),
+        ("docker compose up", Disposition::Skip),
+        ("node .bin/knex migrate:latest", Disposition::Skip),
+        ("npm run ci", Disposition::Run),
+        ("node /usr/bin/npm run migrate", Disposition::Run),
+    ] {
+        assert_eq!(Observation::default().add(project.exec(line)), expected, "{line}");
+    }
+
+    let lines = [
+        "cp .env.ci .env",
+        "URL=a://b STEP=1 /bin/migrate -database a://b up",
+        "URL=a://b go test",
+    ];
+    let mut draft = project.draft_after(&[], &lines);
+    assert_eq!(draft.prepare.as_deref(), Some("cp .env.ci .env"));
+    draft.servers.hosts[0].server = servers::named("postgres").unwrap().0;
+    let change = draft.repair("cache returned an error: relation \"a\" does not exist").unwrap();
+    assert!(change.contains(r#"STEP=1 migrate -database "$URL" up"#), "{change}");
+}
+
+#[test]
+fn the_calls_of_docker_decide_the_servers_and_the_command() {
+    let compose = "services:
+  db: {image: postgres}
+  app: {build: ., environment: {URL: 'postgres://db', A: 1}, command: serve}";
+    let project = Project::new(&[REDIS, ("ci/stack.yml", compose)]);
+    let mut recipe =
+        project.observe(&[], &["docker compose -f ci/stack.yml run --rm -e A=2 app make check"]);
+    assert_eq!(recipe.describe(), "db (postgres) in ci/stack.yml");
+    let script = recipe.next_trial("cluster.toml").unwrap().unwrap().files.cluster;
+    assert!(["make check", "URL=postgres://db", "A=2"].iter().all(|it| script.contains(it)));
+
+    let recipe = project.observe(&[], &["docker run -d --name kv -p 7000:6379 valkey/valkey"]);
+    assert_eq!(recipe.describe(), "kv (valkey) in a call of `docker run`");
+}
+
+#[test]
+#[ignore = "needs Git"]
 fn the_job_that_tests_is_preferred_to_compose() {
     let workflow = r#"
 env: {DB: shop}
@@ -149,47 +260,71 @@ jobs:
     steps:
       - run: go install example.com/lint
         env: {UNRELATED: 1}
-      - run: echo "API_KEY=$(openssl rand -hex 8)" >> $GITHUB_ENV
-      - run: |
-          go test -race \
-            -tags integration ./...
+      - run: go test ./...
         env:
           URL: postgres://postgres:Walrus-4711@localhost:${{ job.services.postgres.ports[5432] }}/shop
           SHA: ${{ github.sha }}
+          FILES: ${{ github.workspace }}/files
 "#;
-    let compose = "services: {cache: {image: redis}}";
-    let text = draft_of(&[(".github/workflows/ci.yml", workflow), ("compose.yaml", compose)]);
-    assert_snapshot!(text, @r#"
-    # From the job test in .github/workflows/ci.yml.
-    # For the keys, run `glomers doc cluster-file`.
-    version = 4
-
+    assert_snapshot!(text(&Project::committed(&[(WORKFLOW, workflow), REDIS]).guess()), @r#"
     [host.postgres]
     builtin = "postgres:16"
     env.POSTGRES_DB = "shop"
+    env.POSTGRES_PASSWORD = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 
     [test]
     runner = "go"
     tests = ["./"]
-    args = ["-tags", "integration"]
-    env.API_KEY = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
     env.DB = "shop"
-    env.URL = "postgres://postgres:aaaaaaaaaaa@localhost:5432/shop"
+    env.FILES = "{here}/files"
+    env.URL = "postgres://postgres:Walrus-4711@localhost:5432/shop"
 
+    # Guessed the runner go from the project's files.
     # Omitted the value of POSTGRES_PASSWORD: it is a secret, so it has a stand-in.
     # Omitted the variable SHA: only GitHub knows its value.
-    # Omitted the credential in URL: it has a stand-in.
     "#);
 }
 
 #[test]
+fn the_entry_of_a_matrix_that_uses_a_server_is_chosen() {
+    let workflow = "jobs:
+  test:
+    strategy: {matrix: {db: [sqlite, postgresql, mariadb]}}
+    services: {maria: mariadb, pg: postgres}
+    steps:
+      - {run: go test, if: matrix.db == 'mariadb', env: {OTHER: a}}
+      - run: go test
+        env:
+          URL: ${{ matrix.db == 'postgresql' && 'pg://a' || 'file://a' }}";
+    let draft = Project::new(&[(WORKFLOW, workflow)]).guess();
+    assert_eq!((variable(&draft, "URL"), variable(&draft, "OTHER")), (Some("pg://a"), None));
+    assert_eq!(Vec::from_iter(draft.host_names()), ["pg"]);
+}
+
+#[test]
+fn variables_pass_through_reusable_workflows_and_actions() {
+    let caller = "jobs: {all: {uses: ./.github/workflows/test.yml, with: {url: 'redis://a'}}}";
+    let called = "on: {workflow_call: {inputs: {url: {default: memory}}}}
+jobs:
+  test:
+    services: {cache: redis}
+    steps: [{uses: ./action, with: {address: '${{ inputs.url }}'}}]";
+    let action = "inputs: {address: {}, level: {default: 3}}
+runs: {steps: [{run: go test, env: {URL: '${{ inputs.address }}/${{ inputs.level }}'}}]}";
+    let files =
+        [(WORKFLOW, caller), (".github/workflows/test.yml", called), ("action/action.yml", action)];
+    assert_eq!(variable(&Project::new(&files).guess(), "URL"), Some("redis://a/3"));
+}
+
+#[test]
 fn without_services_the_drivers_decide() {
-    let text = draft_of(&[("go.mod", "require github.com/jackc/pgx/v5 v5.7.0")]);
-    assert!(text.contains("builtin = \"postgres\"") && !text.contains("redis"), "{text}");
+    let draft = Project::new(&[("go.mod", "require github.com/jackc/pgx/v5 v5.7.0")]).guess();
+    assert_eq!(Vec::from_iter(draft.host_names()), ["postgres"]);
+    assert!(draft.guesses.iter().any(|guess| guess.starts_with("the servers")));
 
     let case = ("shop/tests.py", "def test_create(TransactionTestCase)");
-    let text = draft_of(&[("manage.py", ""), ("requirements.txt", "psycopg"), case]);
-    assert!(text.contains("builtin = \"postgres\"") && text.contains("django"), "{text}");
+    let draft = Project::new(&[("manage.py", ""), ("requirements.txt", "psycopg"), case]).guess();
+    assert_eq!((draft.runner(), Vec::from_iter(draft.host_names())), ("django", vec!["postgres"]));
 }
 
 #[test]
@@ -197,14 +332,14 @@ fn a_job_without_services_supplies_the_address_of_its_server() {
     let workflow = "jobs:
   test-units: {env: {URL: 'sqlite://a'}, steps: [{run: go test -short}]}
   backend: {env: {URL: 'postgresql://localhost/a'}, steps: [{run: go test}]}";
-    let text = draft_of(&[(".github/workflows/ci.yml", workflow), ("go.mod", "lib/pq")]);
-    assert!(text.contains("env.URL = \"postgresql://localhost/a\""), "{text}");
+    let draft = Project::new(&[(WORKFLOW, workflow), ("go.mod", "lib/pq")]).guess();
+    assert_eq!(variable(&draft, "URL"), Some("postgresql://localhost/a"));
 }
 
 #[test]
 fn only_a_direct_dependency_suggests_containers() {
     let advice = |line: &str| {
-        try_draft(&[("go.mod", &format!("lib/pq\n{line}\n"))]).unwrap().container_advice
+        Project::new(&[("go.mod", &format!("lib/pq\n{line}\n"))]).guess().container_advice
     };
     assert!(advice("github.com/moby/moby/client v0.5.0").is_some());
     assert_eq!(advice("github.com/docker/docker v28.0.0 // indirect"), None);
@@ -221,8 +356,9 @@ fn cargo_is_given_the_target_of_a_file() {
         ("[workspace] # postgres", "crates/api/src/lib.rs", "--lib"),
     ] {
         let member = ("crates/api/Cargo.toml", "[package]");
-        let draft = try_draft(&[("Cargo.toml", root), member, (file, "#[sqlx::test()] insert")]);
-        assert_eq!(draft.unwrap().candidates, [expected], "{file}");
+        let project =
+            Project::new(&[("Cargo.toml", root), member, (file, "#[sqlx::test()] insert")]);
+        assert_eq!(project.guess().candidates, [expected], "{file}");
     }
 }
 
@@ -230,54 +366,20 @@ fn cargo_is_given_the_target_of_a_file() {
 fn a_workflow_does_not_invalidate_the_build() {
     let workflow = "jobs: {test: {services: {db: redis}, env: {RUSTFLAGS: -Dwarnings, A: b}}}";
     let suite = ("tests/a.rs", "#[test] insert");
-    let text = draft_of(&[(".github/workflows/ci.yml", workflow), ("Cargo.toml", ""), suite]);
-    assert!(text.contains("env.A = ") && !text.contains("env.RUSTFLAGS"), "{text}");
+    let draft = Project::new(&[(WORKFLOW, workflow), ("Cargo.toml", ""), suite]).guess();
+    assert_eq!((variable(&draft, "A"), variable(&draft, "RUSTFLAGS")), (Some("b"), None));
 }
 
 #[test]
 fn a_project_may_be_a_folder_of_its_repository() {
-    let repository = tempfile::tempdir().unwrap();
-    let write = |path: &str, text: &str| fs::write(repository.path().join(path), text).unwrap();
-    let project = repository.path().join("backend");
-    fs::create_dir_all(project.join("tests")).unwrap();
-    write(".git", "");
-    write("compose.yaml", "services: {db: {image: postgres}}");
-    write("backend/pyproject.toml", "pytest");
-    write("backend/tests/conftest.py", "");
-    write("backend/tests/test_a.py", "def test_a");
-
-    let draft = draft(&project, None).unwrap();
-    assert_eq!((&*draft.source, &*draft.directory), ("../compose.yaml", "."));
-}
-
-#[test]
-fn a_reserved_name_gets_a_suffix() {
-    for name in ["test", "glomers", "db-client", "c1", "lin-kv"] {
-        assert_eq!(hosts::host_name(name), format!("{name}-server"));
-    }
-}
-
-#[test]
-fn a_malformed_or_oversized_file_has_its_line() {
-    let level =
-        |index: usize| format!("l{}: &l{0} [{}]\n", index + 1, format!("*l{index}, ").repeat(9));
-    let doubling = format!("l0: &l0 a\n{}", String::from_iter((0..30).map(level)));
-    let service = |keys: &str| format!("services:\n  db:\n    image: redis\n    {keys}");
-    for (text, expected) in [
-        (service("ports: [80"), "line 5: "),
-        (service("ports: [http]"), "line 4: expected a port"),
-        (
-            service("command: ${A:?set it in .env}"),
-            "line 4: the variable A is required: set it in .env",
-        ),
-        (service("ports: *absent"), "line 4: "),
-        ("services: [a]".to_owned(), "line 1: `services` must be a map"),
-        ("a: &a [*a]".to_owned(), "line 1: this alias is inside its own anchor"),
-        (doubling, "line 7: the aliases expand to more than 16 MiB"),
-        ("- ".repeat(100), "line 1: the values are nested more than 64 levels deep"),
-        ("#\n".repeat(1 << 20), "line 524289: the file is larger than 1 MiB"),
-    ] {
-        let error = draft_of(&[("compose.yaml", &text)]);
-        assert!(error.starts_with(&format!("compose.yaml, {expected}")), "{error}");
-    }
+    let repository = Project::new(&[
+        (".git", ""),
+        ("compose.yaml", "services: {db: {image: postgres}}"),
+        ("backend/pyproject.toml", "pytest"),
+        ("backend/tests/test_a.py", "def test_a"),
+    ]);
+    let project = repository.root().join("backend");
+    let recipe = read(&project, None, &[]).unwrap().remove(0);
+    assert_eq!(recipe.describe(), "db (postgres) in ../compose.yaml");
+    assert_eq!(recipe.guessed_draft().unwrap().directory, project);
 }

@@ -1,15 +1,25 @@
-//! Reads the job that runs the tests in a project's GitHub workflows.
+//! Finds the jobs that run the tests in a project's GitHub workflows.
+//!
+//! - `matrix`: the entries of a job;
+//! - `job`: its services and its steps for one entry;
+//! - `expression`: the values of `${{ … }}`.
 
+mod expression;
+mod job;
+mod matrix;
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use glomers_workbench::internal::Variables;
 
-use super::service::{Service, Setup, parse_ports};
-use super::yaml::{self, Node, Problem, Value};
+use self::job::Scope;
+pub(super) use self::job::{STAND_IN, runs_tests};
+use self::matrix::Entry;
+use super::setup::Setup;
+use super::yaml::{self, Node};
 use crate::project::{paths, servers};
-
-/// Takes the place of a repository's secret. It is valid as hex and as base64.
-const STAND_IN: &str = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
 
 /// What GitHub gives every job, by the texts with which a project may read it.
 const OF_GITHUB: [(&str, &[&str]); 3] = [
@@ -18,10 +28,34 @@ const OF_GITHUB: [(&str, &[&str]); 3] = [
     ("GITHUB_WORKFLOW", &["GITHUB_WORKFLOW"]),
 ];
 
-/// The variables of GitHub that these settings read, since they may select the job's servers.
-pub(super) fn implicit_variables(settings: &str) -> Variables {
-    let read = OF_GITHUB.iter().filter(|(_, texts)| texts.iter().any(|it| settings.contains(it)));
-    read.map(|(name, _)| ((*name).to_owned(), "true".to_owned())).collect()
+/// How likely a job is to test the project with a server. The first field matters most.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    has_server: bool,
+    runs_tests: bool,
+    /// Its repository may have other projects.
+    mentions_project: bool,
+    is_on_linux: bool,
+    /// The entry of its matrix names a server, or its variables do.
+    selects_server: bool,
+    has_test_in_name: bool,
+}
+
+struct Reader<'a> {
+    root: &'a Path,
+    jobs: Vec<(Rank, Setup)>,
+}
+
+/// The variables that GitHub gives every job.
+pub(super) fn implicit_variables() -> Variables {
+    OF_GITHUB.iter().map(|(name, _)| ((*name).to_owned(), "true".to_owned())).collect()
+}
+
+/// Whether a variable is one of those, and the project's settings don't read it.
+pub(super) fn is_unread(name: &str, settings: &str) -> bool {
+    OF_GITHUB
+        .iter()
+        .any(|(own, texts)| *own == name && !texts.iter().any(|it| settings.contains(it)))
 }
 
 /// The workflows of the repository that the project is in.
@@ -29,167 +63,111 @@ pub(super) fn files(root: &Path) -> Vec<PathBuf> {
     paths::glob(paths::repository(root), ".github/workflows/*.y*ml")
 }
 
-/// The job that runs tests beside the most built-in servers, or else with the address of one or
-/// beside Docker.
-pub(super) fn read(root: &Path, files: &[PathBuf]) -> Result<Setup, String> {
-    let mut best = ((false, false, 0, false, false), Setup::default());
+/// The jobs that have a server or may run tests, the most likely first. A job appears once for each
+/// entry of its matrix that makes a difference.
+pub(super) fn read(root: &Path, files: &[PathBuf]) -> Result<Vec<Setup>, String> {
+    let mut reader = Reader { root, jobs: Vec::new() };
     for path in files {
+        reader.add_workflow(path, None)?;
+    }
+    reader.jobs.sort_by_key(|(rank, _)| Reverse(*rank));
+
+    let mut distinct: Vec<Setup> = Vec::new();
+    for (_, job) in reader.jobs {
+        let is_like =
+            |other: &Setup| (&other.steps, &other.variables) == (&job.steps, &job.variables);
+        if !distinct.iter().any(is_like) {
+            distinct.push(job);
+        }
+    }
+    Ok(distinct)
+}
+
+impl Reader<'_> {
+    /// `caller` is the file and the job that call it as a reusable workflow, with their scope.
+    fn add_workflow(
+        &mut self,
+        path: &Path,
+        caller: Option<(&Path, &Node, &Scope<'_>)>,
+    ) -> Result<(), String> {
+        let (root, repository) = (self.root, paths::repository(self.root));
         let workflow = yaml::read(root, path)?;
         let located = |problem| yaml::located(root, path, problem);
+        let declaration = workflow.get("on").and_then(|on| on.get("workflow_call"));
+
         for (name, job) in workflow.entries("jobs").map_err(located)? {
-            let mut setup = Job { workflow: &workflow, job }.read().map_err(located)?;
-            setup.is_job = true;
-            setup.source = format!("the job {name} in {}", paths::relative(root, path));
+            let entries = matrix::entries(job);
+            for matrix in &entries {
+                let (inputs, variables) = Default::default();
+                let mut scope = Scope { repository, matrix, inputs, variables };
+                scope.inputs = match caller {
+                    Some((_, job, outer)) => outer.inputs(declaration, Some(job)),
+                    None => scope.inputs(declaration, None),
+                };
+                if !scope.runs(job) {
+                    continue;
+                }
+                let called = job.text_of("uses").and_then(|it| it.strip_prefix("./"));
+                if let Some(called) = called.map(|it| repository.join(it)) {
+                    if caller.is_none() && called.is_file() {
+                        self.add_workflow(&called, Some((path, job, &scope)))?;
+                    }
+                    continue;
+                }
 
-            let servers = setup.services.iter().filter(|it| it.server().is_some()).count();
-            let runs_tests = setup.commands.iter().any(|line| runs_tests(line));
-            let uses_docker = setup.commands.iter().any(|line| line.starts_with("docker"));
-            let mut urls = setup.variables.values().filter_map(|it| it.split_once("://"));
-            let has_address = urls.any(|(scheme, _)| servers::named(scheme).is_some());
-            let rank = (servers > 0, runs_tests, servers, name.contains("test"), has_address);
-            if (servers > 0 || runs_tests && (has_address || uses_docker)) && rank > best.0 {
-                best = (rank, setup);
-            }
-        }
-    }
-    Ok(best.1)
-}
+                let system = scope.value(job, "runs-on").unwrap_or_default().to_lowercase();
+                let selected = servers_in(matrix.values().chain(scope.inputs.values()));
+                let mut setup = scope.read(&workflow, job).map_err(located)?;
+                setup.source = format!("the job {name} in {}", paths::relative(root, path));
+                setup.files.extend(caller.iter().map(|it| it.0).chain([path]).map(Path::to_owned));
+                omit_servers_of_others(&mut setup, &selected, &entries);
 
-fn runs_tests(line: &str) -> bool {
-    let is_runner = |word: &str| {
-        word.starts_with("test")
-            || word.ends_with("test")
-            || word.ends_with("spec")
-            || ["jest", "mocha", "verify", "coverage", "tox"].contains(&word)
-    };
-    line.split([' ', '/', ':']).any(is_runner) && !line.contains("install")
-}
-
-/// The variable that `echo NAME=value >> $GITHUB_ENV` gives the later steps. A computed value is
-/// unknown, but any will do for a secret.
-fn exported(line: &str) -> Option<(String, String)> {
-    let (command, _) = line.split_once(">>").filter(|(_, file)| file.contains("GITHUB_ENV"))?;
-    let [_, assignment] = &crate::text::shell::split(command).ok()?[..] else { return None };
-    let (name, value) = assignment.split_once('=')?;
-    if !value.contains(['$', '`']) {
-        return Some((name.to_owned(), value.to_owned()));
-    }
-    let is_secret = ["SECRET", "KEY", "TOKEN"].iter().any(|word| name.contains(word));
-    is_secret.then(|| (name.to_owned(), STAND_IN.to_owned()))
-}
-
-struct Job<'a> {
-    workflow: &'a Node,
-    job: &'a Node,
-}
-
-impl Job<'_> {
-    fn read(&self) -> Result<Setup, Problem> {
-        let mut setup = Setup::default();
-        for (name, node) in self.job.entries("services")? {
-            let service = self.service(name, node, &mut setup.omissions)?;
-            setup.services.push(service);
-        }
-
-        // The steps that migrate and test may each have a part of the variables.
-        let mut scopes = vec![self.workflow, self.job];
-        for step in self.job.items("steps") {
-            let script = step.text_of("run").unwrap_or_default().replace("\\\n", " ");
-            let lines = script.lines().filter_map(|line| self.evaluate(line.trim()));
-            let lines = Vec::from_iter(lines.filter(|it| !it.is_empty() && !it.starts_with('#')));
-            if lines.iter().any(|line| runs_tests(line) || line.contains("migrat")) {
-                scopes.push(step);
-            }
-            setup.commands.extend(lines);
-        }
-        setup.variables.extend(setup.commands.iter().filter_map(|line| exported(line)));
-        for scope in scopes {
-            setup.variables.extend(self.variables(scope, &mut setup.omissions));
-        }
-        Ok(setup)
-    }
-
-    fn service(
-        &self,
-        name: &str,
-        node: &Node,
-        omissions: &mut Vec<String>,
-    ) -> Result<Service, Problem> {
-        let value = |node: Option<&Node>| self.evaluate(node?.text()?);
-        let mut service = Service {
-            name: name.to_owned(),
-            image: value(node.get("image").or(Some(node))).unwrap_or_default(),
-            variables: self.variables(node, omissions),
-            ..Service::default()
-        };
-        if let Some(command) = node.get("command") {
-            let line = value(Some(command)).unwrap_or_default();
-            service.command =
-                crate::text::shell::split(&line).map_err(|problem| (command.line, problem))?;
-        }
-        for port in node.items("ports") {
-            let Some(text) = value(Some(port)) else { continue };
-            let expected = || (port.line, "expected a port such as 5433:5432".to_owned());
-            service.ports.extend(parse_ports(&text).ok_or_else(expected)?);
-        }
-        Ok(service)
-    }
-
-    fn variables(&self, scope: &Node, omissions: &mut Vec<String>) -> Variables {
-        let mut variables = Variables::new();
-        for (name, value) in scope.entries("env").unwrap_or_default() {
-            let text = value.text().unwrap_or_default();
-            if text.contains("secrets.") {
-                omissions
-                    .push(format!("the value of {name}: it is a secret, so it has a stand-in"));
-            }
-            match self.evaluate(text) {
-                Some(value) => drop(variables.insert(name.clone(), value)),
-                None => omissions.push(format!("the variable {name}: only GitHub knows its value")),
-            }
-        }
-        variables
-    }
-
-    /// Replaces each `${{ … }}`. `None` if one is more than the name of a known value.
-    fn evaluate(&self, text: &str) -> Option<String> {
-        replace_expressions(text, &|path| match path {
-            ["env", name] => {
-                let scopes = [self.job, self.workflow].into_iter();
-                let value = scopes.filter_map(|scope| scope.get("env")?.text_of(name)).next()?;
-                replace_expressions(value, &|path| self.constant(path))
-            }
-            _ => self.constant(path),
-        })
-    }
-
-    /// The value of an expression that refers to no variable. A matrix has its first value.
-    fn constant(&self, path: &[&str]) -> Option<String> {
-        match path {
-            ["secrets", _] => Some(STAND_IN.to_owned()),
-            ["job", "services", _, "ports", port] => Some((*port).to_owned()),
-            ["matrix", name, fields @ ..] => {
-                let matrix = self.job.get("strategy")?.get("matrix")?;
-                let included = matrix.items("include").iter().filter_map(|it| it.get(name));
-                let first = matrix.items(name).iter().chain(included).next()?;
-                match &fields.iter().try_fold(first, |node, field| node.get(field))?.value {
-                    Value::Text(text) if !text.contains("${{") => Some(text.clone()),
-                    _ => None,
+                let rank = Rank {
+                    has_server: setup.has_server(),
+                    runs_tests: !setup.steps.is_empty(),
+                    mentions_project: self.is_mentioned(&setup),
+                    is_on_linux: !system.contains("windows") && !system.contains("macos"),
+                    selects_server: !selected.is_empty() || has_server_in_variables(&setup),
+                    has_test_in_name: name.contains("test"),
+                };
+                if rank.has_server || rank.runs_tests {
+                    self.jobs.push((rank, setup));
                 }
             }
-            _ => None,
         }
+        Ok(())
+    }
+
+    fn is_mentioned(&self, setup: &Setup) -> bool {
+        let folder = self.root.strip_prefix(paths::repository(self.root)).unwrap_or(self.root);
+        setup.steps.iter().any(|step| {
+            step.directory.starts_with(self.root)
+                || step.script.contains(&*folder.to_string_lossy())
+        })
     }
 }
 
-fn replace_expressions(text: &str, value: &dyn Fn(&[&str]) -> Option<String>) -> Option<String> {
-    let mut result = String::new();
-    let mut rest = text;
-    while let Some((before, inside)) = rest.split_once("${{") {
-        let (expression, after) = inside.split_once("}}")?;
-        let parts = expression.trim().split(['.', '[', ']', '\'']).filter(|it| !it.is_empty());
-        result.extend([before, &value(&Vec::from_iter(parts))?]);
-        rest = after;
+/// A job often declares the servers of all entries of its matrix, although each uses only one.
+fn omit_servers_of_others(setup: &mut Setup, selected: &BTreeSet<u16>, entries: &[Entry]) {
+    let others = &servers_in(entries.iter().flat_map(Entry::values)) - selected;
+    let is_of_other =
+        |server: &servers::Server| !selected.is_empty() && others.contains(&server.port);
+    let unused =
+        setup.services.extract_if(.., |it| it.server().is_some_and(|it| is_of_other(it.0)));
+    for service in unused {
+        setup
+            .omissions
+            .push(format!("the service {}: it is for another entry of the matrix", service.name));
     }
-    Some(result + rest)
+}
+
+fn has_server_in_variables(setup: &Setup) -> bool {
+    let variables = setup.steps.iter().map(|step| &step.variables).chain([&setup.variables]);
+    !servers_in(variables.flat_map(Variables::values)).is_empty()
+}
+
+/// The servers whose names are words of these texts, by their ports.
+fn servers_in<'a>(texts: impl Iterator<Item = &'a String>) -> BTreeSet<u16> {
+    let words = texts.flat_map(|text| text.split(|it: char| !it.is_ascii_alphabetic()));
+    words.filter_map(servers::named).map(|(server, _)| server.port).collect()
 }

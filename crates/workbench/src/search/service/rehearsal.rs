@@ -28,8 +28,8 @@ pub struct Rehearsal {
     pub end: RehearsalEnd,
     /// The cases of the first execution that may have sent a request to another host.
     pub cases: usize,
-    /// Whether any program has sent a request to a server.
-    pub has_requests: bool,
+    /// The hosts that have received a request, except that of the test.
+    pub reached: BTreeSet<String>,
     /// Whether any request has caused a sync, and no host has only rolled back.
     pub has_commits: bool,
     /// The verdict and its findings, one below the other.
@@ -81,10 +81,11 @@ pub fn rehearse(plan: &Plan, executor: &Executor<'_>) -> Result<Rehearsal, Execu
 
     let findings = conclusion.findings.iter().map(|finding| finding.sentence.as_str());
     let report = Vec::from_iter([conclusion.sentence.as_str()].into_iter().chain(findings));
+    let hosts = account.exchanges.iter().map(|exchange| exchange.request.dest.as_str());
     Ok(Rehearsal {
         end,
         cases,
-        has_requests: account.exchanges.iter().any(|it| it.request.dest.as_str() != TEST),
+        reached: hosts.filter(|host| *host != TEST).map(str::to_owned).collect(),
         has_commits: has_commits(account),
         report: report.join("\n"),
         plan,

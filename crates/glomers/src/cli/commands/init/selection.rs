@@ -1,7 +1,7 @@
-//! Runs the candidates of a draft without faults, and keeps those that pass and reach a database.
+//! Runs the candidates of the drafts without faults, and keeps those that pass and reach a database.
 
+use std::collections::BTreeSet;
 use std::num::NonZero;
-use std::path::Path;
 
 use glomers_check::Mode;
 use glomers_protocol::text::{count, list};
@@ -9,10 +9,8 @@ use glomers_workbench::internal::{
     CONTAINER_ADVICE, Rehearsal, RehearsalEnd, rehearse, share_images,
 };
 use glomers_workbench::plan::ClusterFile;
-use glomers_workbench::run::CheckedPlan;
 
-use super::{MAX_LISTED, note};
-use crate::cli::args::Sources;
+use super::{MAX_LISTED, Project, note};
 use crate::cli::args::plan::default_for_cluster;
 use crate::cli::cluster;
 use crate::cli::error::CliError;
@@ -22,30 +20,47 @@ use crate::project::init::Draft;
 /// A sweep executes a case many times for each of its requests, so this many are enough to start.
 const ENOUGH_CASES: usize = 15;
 const MAX_CANDIDATES: usize = 12;
-/// If this many fail before any passes, the cause is not in the candidates.
+/// If this many fail before any passes, the cause is not in the candidates. It is also how many of
+/// a draft's are tried before the next draft.
 const MAX_FAILURES: usize = 3;
 /// Once a candidate has passed, only this many more are tried.
 const MAX_FURTHER: usize = 4;
+
+/// A draft with the selected tests. After a failure, they are those of that failure.
+pub(super) struct Outcome {
+    pub(super) draft: Draft,
+    pub(super) result: Result<Selection, Failure>,
+}
 
 /// What the selected tests do.
 pub(super) struct Selection {
     pub(super) cases: usize,
     pub(super) has_commits: bool,
+    /// The hosts that get a request.
+    pub(super) reached: BTreeSet<String>,
 }
 
 /// Why no test was selected.
 pub(super) enum Failure {
     /// A command such as `build` or `migrate` has failed.
     Preparation(CliError),
-    Run(Box<CheckedPlan>),
+    Run(Box<Rehearsal>),
+    /// The tests pass without a server.
+    Isolated,
 }
 
-pub(super) struct Selector<'a> {
-    path: &'a Path,
-    sources: &'a Sources,
+/// Tries the candidates of one draft.
+struct Selector<'a> {
+    project: &'a Project<'a>,
+    draft: Draft,
     /// An earlier file with the draft's current stores and migration.
     prepared: Option<ClusterFile>,
     has_warned: bool,
+    passed: Vec<(String, Box<Rehearsal>)>,
+    failed: Vec<(String, Failure)>,
+    isolated: Vec<String>,
+    /// Whether its servers can't be prepared, which no other candidate would change.
+    is_hopeless: bool,
 }
 
 /// The result of one try of a draft.
@@ -55,107 +70,191 @@ enum Attempt {
     Ran(Box<Rehearsal>),
 }
 
-impl<'a> Selector<'a> {
-    pub(super) fn new(path: &'a Path, sources: &'a Sources) -> Self {
-        Self { path, sources, prepared: None, has_warned: false }
+/// Selects the tests of the first draft that has any. `has_warned` is whether the warnings about
+/// its servers have been printed.
+///
+/// # Errors
+/// If a program of the first draft is missing, or a signal has arrived.
+pub(super) fn select(
+    project: &Project<'_>,
+    drafts: Vec<Draft>,
+    has_warned: bool,
+) -> Result<Outcome, CliError> {
+    let mut tried: Vec<Selector<'_>> = Vec::new();
+    for draft in drafts {
+        let earlier = tried.first().map(|first| &first.draft.guesses);
+        match draft.guesses.last().filter(|it| earlier.is_some_and(|all| !all.contains(it))) {
+            Some(guess) => note(&format!("Trying again with the guess {guess}.")),
+            None => note(&format!("Trying the runner {}.", draft.runner())),
+        }
+
+        let mut selector = Selector::new(project, draft, has_warned || !tried.is_empty());
+        match selector.search(MAX_FAILURES) {
+            Ok(true) => return selector.complete(),
+            Err(CliError::Arguments(_)) if !tried.is_empty() => continue,
+            result => _ = result?,
+        }
+        tried.push(selector);
     }
 
-    /// Sets the tests of a draft. After a failure, they are those of that failure.
-    ///
-    /// # Errors
-    /// If a program is missing, or a signal has arrived. The draft is then of no use.
-    pub(super) fn select(
-        &mut self,
-        draft: &mut Draft,
-    ) -> Result<Result<Selection, Failure>, CliError> {
-        let mut further = 0;
-        let mut passed: Vec<(String, Box<Rehearsal>)> = Vec::new();
-        let mut failed = Vec::new();
-        let mut isolated = Vec::new();
+    // Without Docker, a test may skip itself or fall back to an embedded database.
+    if tried[0].draft.container_advice.is_none() && tried[0].search(MAX_CANDIDATES)? {
+        return tried.swap_remove(0).complete();
+    }
+    let mut outcomes = Vec::from_iter(tried.into_iter().map(Selector::into_failure));
+    Ok(outcomes.swap_remove(outcomes.iter().position(Outcome::has_reached_server).unwrap_or(0)))
+}
 
-        for name in draft.candidates.clone().into_iter().take(MAX_CANDIDATES) {
-            draft.tests = vec![name.clone()];
-            further += usize::from(!passed.is_empty());
-            let attempt = if passed.is_empty() {
-                self.try_with_repairs(draft)?
-            } else {
-                self.attempt(draft)?
-            };
-            note(&format!("{name}: {}", attempt.describe()));
-            match attempt {
-                Attempt::NotPrepared(error) => return Ok(Err(Failure::Preparation(error))),
-                Attempt::NotBuilt(error) => failed.push((name, Failure::Preparation(error))),
-                Attempt::Ran(run) => match run.end {
-                    RehearsalEnd::Passes | RehearsalEnd::PassesOnce => passed.push((name, run)),
-                    RehearsalEnd::Isolated => {
-                        isolated.push((name, Failure::Run(Box::new(run.plan))));
-                    }
-                    RehearsalEnd::Fails => failed.push((name, Failure::Run(Box::new(run.plan)))),
-                },
-            }
+impl Outcome {
+    pub(super) fn has_reached_server(&self) -> bool {
+        self.result.as_ref().err().is_none_or(Failure::has_reached_server)
+    }
+}
 
-            let committing = passed.iter().filter(|(_, run)| run.has_commits);
-            let is_done = match passed.is_empty() {
-                // Without Docker, a test may skip itself or fall back to an embedded database.
-                true if draft.container_advice.is_some() => {
-                    failed.len() + isolated.len() == MAX_FAILURES
-                }
-                true => failed.len() == MAX_FAILURES,
-                false => {
-                    committing.map(|(_, run)| run.cases).sum::<usize>() >= ENOUGH_CASES
-                        || further == MAX_FURTHER
-                }
-            };
-            if is_done {
+impl Failure {
+    fn has_reached_server(&self) -> bool {
+        matches!(self, Self::Run(run) if !run.reached.is_empty())
+    }
+}
+
+impl<'a> Selector<'a> {
+    fn new(project: &'a Project<'a>, draft: Draft, has_warned: bool) -> Self {
+        let (passed, failed, isolated) = Default::default();
+        Self {
+            project,
+            draft,
+            prepared: None,
+            has_warned,
+            passed,
+            failed,
+            isolated,
+            is_hopeless: false,
+        }
+    }
+
+    /// Tries the first `limit` candidates until one passes, and returns whether one has.
+    fn search(&mut self, limit: usize) -> Result<bool, CliError> {
+        while self.passed.is_empty() && self.failed.len() < MAX_FAILURES && !self.is_hopeless {
+            if self.tried() >= limit || !self.choose_next() {
                 break;
             }
+            let attempt = self.try_with_repairs()?;
+            self.record(attempt);
+        }
+        Ok(!self.passed.is_empty())
+    }
+
+    /// Adds further candidates to the one that has passed.
+    fn complete(mut self) -> Result<Outcome, CliError> {
+        for _ in 0..MAX_FURTHER {
+            let committing = self.passed.iter().filter(|(_, run)| run.has_commits);
+            if committing.map(|(_, run)| run.cases).sum::<usize>() >= ENOUGH_CASES
+                || !self.choose_next()
+            {
+                break;
+            }
+            let attempt = self.attempt()?;
+            self.record(attempt);
         }
 
-        let untried = draft.candidates.len() - passed.len() - failed.len() - isolated.len();
-        if passed.is_empty() {
-            let first = failed.into_iter().chain(isolated).next();
-            let (name, failure) = first.expect("a draft has a candidate");
-            draft.tests = vec![name];
-            return Ok(Err(failure));
+        let has_untried = self.tried() < self.draft.candidates.len();
+        let failed = self.failed.iter().map(|(name, _)| name.clone());
+        omit(&mut self.draft, failed, "they fail without faults");
+        omit(&mut self.draft, self.isolated.iter().cloned(), "they reach no database");
+        if has_untried {
+            self.draft.omissions.push("all other tests: they were not tried".to_owned());
         }
-        omit(draft, failed.into_iter().map(|(name, _)| name), "they fail without faults");
-        omit(draft, isolated.into_iter().map(|(name, _)| name), "they reach no database");
-        if untried > 0 {
-            draft.omissions.push("all other tests: they were not tried".to_owned());
-        }
-        self.combine(draft, passed).map(Ok)
+        let selection = self.combine()?;
+        Ok(Outcome { draft: self.draft, result: Ok(selection) })
     }
 
     /// Selects the candidates that commit, as far as they also pass together.
-    fn combine(
-        &mut self,
-        draft: &mut Draft,
-        mut passed: Vec<(String, Box<Rehearsal>)>,
-    ) -> Result<Selection, CliError> {
-        if passed.iter().any(|(_, run)| run.has_commits) {
-            let others = passed.extract_if(.., |(_, run)| !run.has_commits);
-            omit(draft, others.map(|(name, _)| name), "they commit nothing");
+    fn combine(&mut self) -> Result<Selection, CliError> {
+        if self.passed.iter().any(|(_, run)| run.has_commits) {
+            let others = self.passed.extract_if(.., |(_, run)| !run.has_commits);
+            omit(&mut self.draft, others.map(|(name, _)| name), "they commit nothing");
         }
-        draft.tests = passed.iter().map(|(name, _)| name.clone()).collect();
+        self.draft.tests = self.passed.iter().map(|(name, _)| name.clone()).collect();
 
-        let (_, mut run) = passed.swap_remove(0);
-        if draft.tests.len() > 1 {
-            match self.attempt(draft)? {
+        let (_, mut run) = self.passed.swap_remove(0);
+        if self.draft.tests.len() > 1 {
+            match self.attempt()? {
                 Attempt::Ran(together) if together.end.has_passed() => run = together,
                 _ => {
-                    let others = draft.tests.split_off(1);
-                    omit(draft, others.into_iter(), "they fail together with the selected ones");
+                    let others = self.draft.tests.split_off(1).into_iter();
+                    omit(&mut self.draft, others, "they fail together with the selected ones");
                 }
             }
         }
-        draft.repeats = run.end == RehearsalEnd::Passes;
-        Ok(Selection { cases: run.cases, has_commits: run.has_commits })
+        self.draft.repeats = run.end == RehearsalEnd::Passes;
+        Ok(Selection { cases: run.cases, has_commits: run.has_commits, reached: run.reached })
+    }
+
+    /// The failure that has come furthest.
+    fn into_failure(mut self) -> Outcome {
+        let index = self.failed.iter().position(|(_, failure)| failure.has_reached_server());
+        let (name, failure) = match self.failed.is_empty() {
+            true => (self.isolated.swap_remove(0), Failure::Isolated),
+            false => self.failed.swap_remove(index.unwrap_or(0)),
+        };
+        self.draft.tests = vec![name];
+        Outcome { draft: self.draft, result: Err(failure) }
+    }
+
+    fn tried(&self) -> usize {
+        self.passed.len() + self.failed.len() + self.isolated.len()
+    }
+
+    /// Makes the next candidate the draft's test, if there is one.
+    fn choose_next(&mut self) -> bool {
+        let Some(name) = self.draft.candidates.get(self.tried()) else { return false };
+        self.draft.tests = vec![name.clone()];
+        true
+    }
+
+    fn record(&mut self, attempt: Attempt) {
+        let name = self.draft.tests[0].clone();
+        note(&format!("{name}: {}", attempt.describe()));
+        self.is_hopeless = matches!(attempt, Attempt::NotPrepared(_));
+        match attempt {
+            Attempt::NotBuilt(error) | Attempt::NotPrepared(error) => {
+                self.failed.push((name, Failure::Preparation(error)));
+            }
+            Attempt::Ran(run) => match run.end {
+                RehearsalEnd::Passes | RehearsalEnd::PassesOnce => self.passed.push((name, run)),
+                RehearsalEnd::Isolated => self.isolated.push(name),
+                RehearsalEnd::Fails => self.failed.push((name, Failure::Run(run))),
+            },
+        }
+    }
+
+    /// An option that the runner's definition does not list may conflict with those of Glomers.
+    fn try_with_repairs(&mut self) -> Result<Attempt, CliError> {
+        let attempt = self.repair_data()?;
+        let has_failed = !matches!(&attempt, Attempt::Ran(run) if run.end != RehearsalEnd::Fails);
+        let Some(plain) =
+            self.draft.without_unknown_options().filter(|_| has_failed && self.failed.is_empty())
+        else {
+            return Ok(attempt);
+        };
+
+        note("Trying again without the options that Glomers does not know");
+        let original = std::mem::replace(&mut self.draft, plain);
+        self.prepared = None;
+        match self.repair_data()? {
+            Attempt::Ran(run) if run.end != RehearsalEnd::Fails => Ok(Attempt::Ran(run)),
+            _ => {
+                (self.draft, self.prepared) = (original, None);
+                Ok(attempt)
+            }
+        }
     }
 
     /// Adds what the databases report as missing, until the tests pass or nothing is left to add.
-    fn try_with_repairs(&mut self, draft: &mut Draft) -> Result<Attempt, CliError> {
+    fn repair_data(&mut self) -> Result<Attempt, CliError> {
         loop {
-            let attempt = self.attempt(draft)?;
+            let attempt = self.attempt()?;
+            let draft = &mut self.draft;
             let change = match &attempt {
                 Attempt::Ran(run) if run.end == RehearsalEnd::Fails => draft.repair(&run.report),
                 Attempt::NotPrepared(error) => {
@@ -169,10 +268,14 @@ impl<'a> Selector<'a> {
         }
     }
 
-    fn attempt(&mut self, draft: &Draft) -> Result<Attempt, CliError> {
+    /// Writes the draft first, so that an interruption loses nothing.
+    fn attempt(&mut self) -> Result<Attempt, CliError> {
+        let text = self.project.write(&self.draft)?.cluster;
         let is_quiet = std::mem::replace(&mut self.has_warned, true);
-        let mut file = cluster::of_text(self.path, draft.to_string(), &[], is_quiet)?;
-        let plan = default_for_cluster(&file, self.sources)?;
+        let mut file = cluster::of_text(&self.project.path(), text, &[], is_quiet)?;
+        // A repair needs the name of a missing database, and this run is not stored.
+        file.private_variables.clear();
+        let plan = default_for_cluster(&file, self.project.sources)?;
 
         if let Err(error) = cluster::build(&file, true) {
             return own_error(error).map(Attempt::NotBuilt);
