@@ -2,6 +2,7 @@
 //! `env-file`, `build` and `migrate`.
 
 use std::fs;
+use std::process::Command;
 
 use crate::support::requirements::is_installed;
 use crate::support::{Ended, Sandbox, has_virtual_time};
@@ -32,28 +33,108 @@ fn assert_prints(sandbox: &Sandbox, tables: &str, expected: &str) {
     assert!(log.contains(expected), "{log}");
 }
 
+/// Asserts that the test has printed each of these lines.
+#[track_caller]
+fn assert_prints_lines(sandbox: &Sandbox, tables: &str, lines: &[&str]) {
+    run(sandbox, tables).expect_code(0);
+    let log = sandbox.read("node-logs/test.log");
+    for line in lines {
+        assert!(log.contains(&format!("] {line}\n")), "{line} is missing from:\n{log}");
+    }
+}
+
+/// What the built-in `state` of the latest run prints. No log has that, so the stored command runs
+/// again as an operator's, in a cluster file with these keys of `db` and this test.
+fn state_log(sandbox: &Sandbox, host: &str, test: &str) -> String {
+    let stored: serde_json::Value = serde_json::from_str(&sandbox.read("run.json")).unwrap();
+    let expansion = stored["plan"]["cluster"]["expansion"].as_str().expect("the plan has it");
+    let state = &expansion.parse::<toml::Table>().unwrap()["host"]["db"]["state"];
+    sandbox.write("cluster.toml", format!("version = 4\n{host}operator.dump = {state}\n{test}"));
+    sandbox.write("faults.txt", "at 0s run dump on db");
+    sandbox
+        .glomers("test --nemesis-script faults.txt --time-limit 1 --recovery-time 0")
+        .expect_code(0);
+    sandbox.read("node-logs/db.log")
+}
+
 #[test]
-#[ignore = "needs PostgreSQL, Redis and MariaDB"]
-fn each_server_takes_the_settings_of_its_official_image() {
-    let Some(sandbox) = with_servers(&["initdb", "redis-server", "mariadbd"]) else { return };
-    sandbox.write("init/1.sql", "create table a (n int);\n-- +goose Down\ndrop table a;");
-    sandbox.write("init/2.sql", "insert into a values (4711);");
+#[ignore = "needs PostgreSQL"]
+fn postgresql_keeps_the_contract_of_its_image() {
+    const HOST: &str = "[host.db]\nbuiltin = 'postgres'\nports = ['5433:7']\n\
+        args = '-p 7 -c max_connections=17 -c log_min_messages=panic'\n\
+        env = { POSTGRES_USER_FILE = 'user.txt', FIRST = '4711', TZ = 'Asia/Tokyo' }\n\
+        init = ['up/*.sql', 'data:more', 'rows.txt:rows.sql', 'init']\n";
+    let Some(sandbox) = with_servers(&["initdb", "bash", "gzip"]) else { return };
+    sandbox.write("user.txt", "app\n");
+    sandbox.write("up/2.sql", "create table a (n text);\n-- +goose Down\ndrop table a;");
+    sandbox.write("up/10.sql", "insert into a select current_setting('max_connections');");
+    sandbox.write("data/rows.csv", "copied");
+    sandbox.write("rows.txt", r"\copy a from /docker-entrypoint-initdb.d/more/rows.csv");
+    sandbox.write("init/a.sh", "SECOND=$((FIRST + 1))");
+    sandbox.write("init/B.sh", r#""${psql[@]}" <<< "insert into a values ($SECOND)""#);
+    sandbox.write("init/c.sql", "insert into a values ('unpacked')");
+    assert!(
+        Command::new("gzip").arg(sandbox.path().join("init/c.sql")).status().unwrap().success()
+    );
+
+    let query = "-p 5433 -h localhost -c 'table a' -c 'show timezone'";
+    let tables = format!("{HOST}[test]\nrun = \"{PSQL} {query}\"");
+    assert_prints_lines(&sandbox, &tables, &["17", "copied", "4712", "unpacked", "Asia/Tokyo"]);
+}
+
+#[test]
+#[ignore = "needs MariaDB"]
+fn mariadb_keeps_the_contract_of_its_image() {
+    const KEYS: &str = "init = 'init'\nstate-exclude = 'app.log*'\nargs = '--log-error=errors.log \
+        --collation-server=utf8mb4_0900_ai_ci --authentication-policy x --port=7'\n";
+    const SCHEMA: &str = "create table a (n text); create table logs as select 'noise';
+        insert into a values ('お茶'), (convert_tz('2020-01-01', 'UTC', 'Asia/Tokyo'));";
+    let Some(sandbox) = with_servers(&["mariadbd", "bash"]) else { return };
+    sandbox.write("root.txt", "plum\n");
+    sandbox.write("init/1.sql", SCHEMA);
+    sandbox.write(
+        "init/2.sh",
+        r#"mariadb -uroot "-p$MARIADB_ROOT_PASSWORD" app -e 'insert into a values (@@port)'"#,
+    );
+
+    let host = MARIADB.replace("'mariadb'", "'mariadb:99'");
+    let host = host.replace(" }", ", MYSQL_ROOT_PASSWORD_FILE = 'root.txt' }") + KEYS;
+    let query = "-P 7 -u root -pplum --default-character-set=utf8mb4 -e 'select n from a'";
+    let test = format!("[test]\nrun = \"mariadb -h db app {query}\"");
+    assert_prints_lines(&sandbox, &format!("{host}{test}"), &["お茶", "2020-01-01 09:00:00"]);
+
+    let host = host.replace(" }", ", MYSQL_INITDB_SKIP_TZINFO = '1' }");
+    let log = state_log(&sandbox, &host, &test);
+    assert!(log.contains("VALUES ('お茶')") && !log.contains("noise"), "{log}");
+}
+
+#[test]
+#[ignore = "needs Redis"]
+fn a_quiet_redis_becomes_ready_and_takes_its_password_from_a_file() {
+    let Some(sandbox) = with_servers(&["redis-server"]) else { return };
     sandbox.write(".env", "PASSWORD='plum tree $1'");
-
-    let query = "-p 5433 -h localhost -c 'select n from a' -c 'show max_connections'";
-    let keys = "init = 'init'\nports = ['5433:5432']\nargs = '-c max_connections=17'";
-    let test = format!("[test]\nrun = \"{PSQL} {query}\"");
-    assert_prints(&sandbox, &format!("{POSTGRES}{keys}\n{test}"), "4711\n");
-    assert!(sandbox.read("node-logs/test.log").contains("] 17"));
-
-    let test = format!("[test]\nrun = '''{MARIADB_CLIENT} -e \"select n from a\"'''");
-    assert_prints(&sandbox, &format!("{MARIADB}init = 'init/*.sql'\n{test}"), "4711");
-
-    let keys = "env-file = '.env'\nargs = ['--requirepass', '${PASSWORD}']";
+    let keys =
+        "env-file = '.env'\nargs = ['--requirepass', '${PASSWORD}', '--loglevel', 'warning']";
     let test =
         "[test]\nrun = 'redis-cli -e ping'\nenv-file = '.env'\nenv.REDISCLI_AUTH = '${PASSWORD}'";
     assert_prints(&sandbox, &format!("{REDIS}{keys}\n{test}"), "PONG");
     assert!(!sandbox.read("run.json").contains("plum tree"));
+}
+
+#[test]
+#[ignore = "needs Redis"]
+fn excluded_data_is_neither_read_nor_reported_as_compared() {
+    let Some(sandbox) = with_servers(&["redis-server"]) else { return };
+    sandbox
+        .write("fill.lua", "for i = 1, 3 do redis.call('setrange', 'big:' .. i, 999999, 'a') end");
+    let test = "[test]\nmigrate = 'redis-cli -e --eval {here}/fill.lua'\nrun = 'redis-cli set a 1'";
+    let sweep = |keys: &str| {
+        sandbox.write("cluster.toml", format!("version = 4\n{REDIS}{keys}\n{test}"));
+        sandbox.glomers("sweep --strategy points --seeds 0..1 --concurrency 1")
+    };
+    sweep("").expect_code(254).expect_noted(&["`state-exclude`"]);
+    sweep("state-exclude = ['big:*']")
+        .expect_said(&["not judged", "the data in `state-exclude` of db: big:*"]);
 }
 
 #[test]
@@ -92,26 +173,21 @@ fn each_state_tells_a_harmless_retry_from_a_doubled_write() {
 fn the_state_of_postgresql_prints_any_database_and_any_json() {
     const SCHEMA: &str = r#"
         create table docs as select '{"a": "\u0000"}'::json as body;
+        create table audit_log (n text) partition by list (n);
+        create table part partition of audit_log default;
+        insert into audit_log values ('noise');
         create database "a=b 'c'";
         \c postgres:///a%3Db%20%27c%27
         create table items as select 1 as n;"#;
     let Some(sandbox) = with_servers(&["initdb"]) else { return };
     sandbox.write("schema.sql", SCHEMA);
-    let rest = format!("init = 'schema.sql'\n[test]\nrun = '{PSQL} -c select'");
-    run(&sandbox, &format!("{POSTGRES}{rest}")).expect_code(0);
+    let host =
+        format!("{POSTGRES}init = 'schema.sql'\nstate-exclude = ['public.audit_*', 'd_cs']\n");
+    let test = format!("[test]\nrun = '{PSQL} -c select'");
+    run(&sandbox, &format!("{host}{test}")).expect_code(0);
 
-    // No log has the output of `state`, so the stored command runs again as an operator's.
-    let stored: serde_json::Value = serde_json::from_str(&sandbox.read("run.json")).unwrap();
-    let expansion = stored["plan"]["cluster"]["expansion"].as_str().expect("the plan has it");
-    let state = &expansion.parse::<toml::Table>().unwrap()["host"]["db"]["state"];
-    sandbox
-        .write("cluster.toml", format!("version = 4\n{POSTGRES}operator.dump = {state}\n{rest}"));
-    sandbox.write("faults.txt", "at 0s run dump on db");
-    sandbox
-        .glomers("test --nemesis-script faults.txt --time-limit 1 --recovery-time 0")
-        .expect_code(0);
-
-    let log = sandbox.read("node-logs/db.log");
+    let log = state_log(&sandbox, &host, &test);
+    assert!(!log.contains("noise"), "{log}");
     for record in [r#"app|docs|{"body": {"a": "\u001a"}}"#, r#"a=b 'c'|items|{"n": 1}"#] {
         assert!(log.contains(record), "{log}");
     }

@@ -32,6 +32,8 @@ struct Expander<'a> {
     /// The cluster file, and its directory.
     path: &'a Path,
     here: &'a Path,
+    /// Whether all that a host writes is its own, as it is since version 4 of the file.
+    is_isolated: bool,
     /// The ports of `localhost` that lead to a host so far.
     ports: BTreeSet<u16>,
     /// Where the servers are installed. A migration may need their clients.
@@ -47,10 +49,12 @@ pub(crate) fn expand(path: &Path, text: &str) -> Result<Expansion, Mistake> {
     let hosts = Vec::from_iter(hosts.filter_map(|(key, it)| Some((key, it.get_ref().as_table()?))));
 
     let ports = hosts.iter().filter_map(|(_, host)| host.get("ports")).flat_map(items);
+    let version = document.get_ref().get("version").and_then(|it| it.get_ref().as_integer());
     let mut expander = Expander {
         text,
         path,
         here: path.parent().unwrap_or(path),
+        is_isolated: version.is_some_and(|it| it.as_str().parse().is_ok_and(|it: u8| it >= 4)),
         ports: ports.filter_map(port_pair).map(|(port, _)| port).collect(),
         folders: Vec::new(),
         warnings: Vec::new(),

@@ -1,5 +1,7 @@
 //! The built-in servers. To add one, add a file to `servers` and a line to [`DEFINITIONS`].
 
+mod order;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -7,6 +9,7 @@ use std::sync::LazyLock;
 
 use serde::Deserialize;
 
+pub(super) use self::order::{ScriptOrder, sort_by_version};
 use super::paths;
 use super::script::Scripts;
 
@@ -17,6 +20,10 @@ const DEFINITIONS: [&str; 3] = [
 ];
 /// Runs the files of the key `init`.
 pub(super) const INIT_SCRIPT: &str = include_str!("servers/init.sh");
+/// Finds out when a server is ready.
+pub(super) const PROBE_SCRIPT: &str = include_str!("servers/probe.sh");
+/// Where the official images look for scripts.
+pub(super) const INIT_FOLDER: &str = "/docker-entrypoint-initdb.d";
 const PIXI: &str = ".pixi/envs/default/bin";
 
 pub(super) static ALL: LazyLock<Vec<Server>> = LazyLock::new(|| {
@@ -31,14 +38,17 @@ pub(super) struct Server {
     pub(super) flavors: Vec<Flavor>,
     /// The plain keys of its host.
     pub(super) keys: toml::Table,
-    /// Its commands. `@INIT@` runs the key `init`, and `@SERVER@` and `@CLIENT@` are its flavor's.
+    /// Its commands. `expansion/server.rs` describes their slots, such as `@INIT@`.
     pub(super) scripts: Scripts,
+    /// Whether its official image has the locale `en_US`, which decides the order of its scripts.
+    sorts_in_english: bool,
+    /// In place of an option's `--`, this turns the error about an unknown option into a warning.
+    pub(super) lenient_prefix: Option<String>,
 
     /// Parts of the names of its drivers, as they appear in a project's manifest.
     pub(super) drivers: Vec<String>,
-    /// The variables of the official image that it obeys, and those that it can do without.
+    /// The variables of the official image that it reads, also as `NAME_FILE`.
     pub(super) variables: Vec<String>,
-    pub(super) needless_variables: Vec<String>,
     /// The options with which a project trades its data for faster tests.
     pub(super) durability_options: Vec<String>,
     /// Its error for a table that does not exist, with `*` for the name.
@@ -63,6 +73,8 @@ pub(super) struct Flavor {
     folders: Vec<String>,
     apt: String,
     conda: String,
+    /// Its own closest value for each value of an option that only another flavor knows.
+    pub(super) equivalents: BTreeMap<String, String>,
 }
 
 /// A server on this machine.
@@ -87,7 +99,26 @@ pub(super) fn major_version(version: &str) -> Option<u32> {
     version.split(|it: char| !it.is_ascii_digit()).next()?.parse().ok()
 }
 
+/// Splits a server's arguments into options, each with the values that follow it.
+pub(super) fn options(words: &[String]) -> impl Iterator<Item = &[String]> {
+    words.chunk_by(|_, next| !next.starts_with('-'))
+}
+
 impl Server {
+    pub(super) fn runs_scripts(&self) -> bool {
+        self.scripts.mention("@INIT@")
+    }
+
+    /// The order in which its official image with this name or tag runs a folder of scripts.
+    pub(super) fn script_order(&self, image: &str) -> ScriptOrder {
+        // The C library of Alpine compares bytes in every locale.
+        if self.sorts_in_english && !image.contains("alpine") {
+            ScriptOrder::English
+        } else {
+            ScriptOrder::Bytes
+        }
+    }
+
     /// The installation that is closest to the wanted one, and a warning if it is not that one.
     ///
     /// # Errors

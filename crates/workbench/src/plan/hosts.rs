@@ -22,6 +22,8 @@ pub(crate) struct PlannedHost {
     pub(crate) is_volatile: bool,
     /// Whether its role has the key `state`.
     pub(crate) has_state: bool,
+    /// The patterns of its role's key `state-exclude`.
+    pub(crate) excluded_data: Vec<String>,
 }
 
 /// A key `operator.NAME` of a cluster file, and the hosts of its role.
@@ -53,6 +55,7 @@ impl PlannedHost {
             role: String::new(),
             is_volatile: false,
             has_state: false,
+            excluded_data: Vec::new(),
         }
     }
 
@@ -115,6 +118,7 @@ impl Plan {
                 .unwrap_or_default(),
             is_volatile: role(index).is_some_and(|role| role.is_volatile),
             has_state: role(index).is_some_and(|role| role.tasks.contains_key(STATE)),
+            excluded_data: role(index).map(|role| role.excluded_data.clone()).unwrap_or_default(),
         });
         match self.host_kind() {
             HostKind::Program => self.nodes.iter().map(PlannedHost::node).collect(),

@@ -92,7 +92,10 @@ pub(crate) struct Snapshot {
 /// Why a snapshot has no data. It displays as the rest of a sentence about the command `state`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum StateError {
-    #[error("prints more than 50,000 lines or 16 MiB. Leave out the tables that never change.")]
+    #[error(
+        "prints more than 50,000 lines or 16 MiB. Leave out the tables that never change. For a \
+         built-in server, list them in the key `state-exclude` of its host."
+    )]
     TooLarge,
     /// With the last line of its output.
     #[error("fails without any fault: {}", .0.as_deref().unwrap_or("it prints nothing."))]

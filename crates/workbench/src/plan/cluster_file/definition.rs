@@ -59,7 +59,9 @@ pub(crate) struct Role {
     pub(crate) servers: Vec<Server>,
     /// The programs that run on request, by names such as [`SETUP`] and [`RUN`].
     pub(crate) tasks: BTreeMap<&'static str, Task>,
-    /// The files that the `prepare` of a built-in server runs, relative to the cluster file.
+    /// The patterns of the tables or keys that the `state` of a built-in server leaves out.
+    pub(crate) excluded_data: Vec<String>,
+    /// The files that the `prepare` of a built-in server needs, relative to the cluster file.
     pub(crate) init: Vec<String>,
     /// The keys `build`, `prepare` and `files` of a test. A server has its own.
     pub(crate) build: Option<Task>,

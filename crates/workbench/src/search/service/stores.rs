@@ -21,7 +21,7 @@ const SAMPLES: usize = 6;
 /// What a sweep can see of the data.
 #[derive(Default)]
 pub(in crate::search) struct Visibility {
-    /// A sentence on each role whose data is not judged.
+    /// A sentence on each role whose data is not judged, or only in part.
     pub(in crate::search) blind_spots: Vec<String>,
     /// Whether there are stores, but none shows any change.
     pub(in crate::search) is_constant: bool,
@@ -54,6 +54,14 @@ pub(in crate::search) fn examine(
     let mut visibility = Visibility { is_constant: probe.reads_state(), ..Visibility::default() };
     for replicas in hosts.chunk_by(|one, next| one.role == next.role) {
         let role = &replicas[0].role;
+        let excluded = &replicas[0].excluded_data;
+        if !excluded.is_empty() {
+            let patterns = excluded.join(", ");
+            visibility
+                .blind_spots
+                .push(format!("the data in `state-exclude` of {role}: {patterns}"));
+        }
+
         let mut syncs = baseline.requests.iter().filter(|entry| entry.kind == PointKind::Sync);
         if replicas.iter().any(|host| has_changed(host, &snapshots)) {
             visibility.is_constant = false;

@@ -10,14 +10,14 @@ use toml::de::{DeTable, DeValue};
 use crate::plan::document::{Item, Mistake};
 
 /// The key that names a built-in server, followed by those that only such a server has.
-const OF_SERVER: [&str; 3] = ["builtin", "args", "init"];
+const OF_SERVER: [&str; 4] = ["builtin", "args", "init", "state-exclude"];
 /// The same for a runner.
 const OF_RUNNER: [&str; 3] = ["runner", "args", "tests"];
 /// The tables whose entries are overridden one by one.
 const MERGED: [&str; 2] = ["env", "files"];
 
 /// `document` is the parsed `text`. Of the keys above, it keeps only `builtin`, and gets the
-/// expansion's `init`.
+/// expansion's `init` and `state-exclude`.
 pub(super) fn add<'a>(
     document: &mut DeTable<'a>,
     text: &str,
@@ -32,11 +32,11 @@ pub(super) fn add<'a>(
     {
         let supplied = table(expansion.get("host")).and_then(|hosts| table(hosts.get(name)));
         if let Some(host) = table_mut(Some(host)) {
-            expand(host, OF_SERVER, supplied, text)?;
+            expand(host, &OF_SERVER, supplied, text)?;
         }
     }
     if let Some(test) = table_mut(document.get_mut("test")) {
-        expand(test, OF_RUNNER, table(expansion.get("test")), text)?;
+        expand(test, &OF_RUNNER, table(expansion.get("test")), text)?;
         test.remove("runner");
     }
     Ok(())
@@ -44,10 +44,11 @@ pub(super) fn add<'a>(
 
 fn expand<'a>(
     own: &mut DeTable<'a>,
-    [name, inputs @ ..]: [&str; 3],
+    keys: &[&str],
     supplied: Option<&DeTable<'a>>,
     text: &str,
 ) -> Result<(), Mistake> {
+    let (name, inputs) = (keys[0], &keys[1..]);
     let Some(span) = own.get(name).map(Spanned::span) else {
         let Some((key, _)) = inputs.iter().find_map(|input| own.get_key_value(*input)) else {
             return Ok(());
@@ -59,7 +60,7 @@ fn expand<'a>(
     };
 
     for input in inputs {
-        own.remove(input);
+        own.remove(*input);
     }
     merge(own, supplied, &span);
     Ok(())

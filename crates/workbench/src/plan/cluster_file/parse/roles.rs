@@ -20,9 +20,20 @@ use crate::plan::document::{Item, Key, Mistake, entries};
 use crate::plan::name_problem;
 
 /// The keys of a role, besides those of its own server.
-const ROLE_KEYS: [&str; 12] = [
-    "builtin", "init", "count", "needs", "ports", "restart", "setup", "state", "operator",
-    "faults", "volatile", "server",
+const ROLE_KEYS: [&str; 13] = [
+    "builtin",
+    "init",
+    "count",
+    "needs",
+    "ports",
+    "restart",
+    "setup",
+    "state",
+    "state-exclude",
+    "operator",
+    "faults",
+    "volatile",
+    "server",
 ];
 /// These have another meaning in logs, to the resolver, or in fault scripts.
 const RESERVED_NAMES: [&str; 6] = [TEST, SETUP, "localhost", "all", "others", "nobody"];
@@ -110,6 +121,9 @@ impl Reader<'_> {
             match key.get_ref().as_ref() {
                 "needs" => role.needs = self.role_indices(value)?,
                 "init" => role.init = self.names(value)?.into_iter().map(|it| it.0).collect(),
+                "state-exclude" => {
+                    role.excluded_data = self.names(value)?.into_iter().map(|it| it.0).collect();
+                }
                 "faults" => role.faults = self.faults(value)?,
                 "volatile" => role.is_volatile = self.flag(table, "volatile")? == Some(true),
                 "restart" => role.restart = self.restart(value)?,
