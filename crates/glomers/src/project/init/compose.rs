@@ -1,23 +1,33 @@
 //! Reads the services of [Compose files](https://compose-spec.io).
 //!
 //! A value is interpolated only when it is needed, so a missing variable of an unrelated service is
-//! no error. The user's shell is never consulted, and a value from `.env` stays a reference.
+//! no error.
+
+mod interpolation;
+mod merging;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
+use std::env;
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-use glomers_workbench::internal::{Variables, interpolate, read_env_file, split_reference};
+use glomers_workbench::internal::Variables;
 
-use super::service::{ENV_EXAMPLES, Service, Setup, parse_ports};
-use super::yaml::{self, Node, Problem, Value};
+use self::interpolation::Interpolator;
+use self::merging::Document;
+use super::service::{Service, parse_ports};
+use super::setup::Setup;
+use super::yaml::{Node, Problem, Value};
 use crate::project::paths;
+use crate::text::shell;
 
 /// The names without their extension, in the order in which Compose looks for them.
 const STEMS: [&str; 2] = ["compose", "docker-compose"];
 const EXTENSIONS: [&str; 2] = ["yaml", "yml"];
 /// A second file is merged into the first. One for the tests takes the place of the usual one.
 const VARIANTS: [&str; 6] = [".test", "-test", ".tests", ".ci", "-ci", ".override"];
-const INIT_FOLDER: &str = "/docker-entrypoint-initdb.d";
 /// Without a main file, one of these will do.
 const FALLBACKS: [&str; 4] = [".dev", "-dev", ".local", ".development"];
 
@@ -40,29 +50,37 @@ pub(super) fn files(root: &Path) -> Vec<PathBuf> {
 }
 
 pub(super) fn read(root: &Path, files: &[PathBuf]) -> Result<Setup, String> {
+    let as_text = |(name, value): (OsString, OsString)| {
+        Some((name.into_string().ok()?, value.into_string().ok()?))
+    };
+    read_in_shell(root, files, &env::vars_os().filter_map(as_text).collect())
+}
+
+/// `shell` has the variables with which the user would run Compose.
+fn read_in_shell(root: &Path, files: &[PathBuf], shell: &Variables) -> Result<Setup, String> {
     let Some(folder) = files.first().and_then(|first| first.parent()) else {
         return Ok(Setup::default());
     };
-    let mut env_files = [".env"].iter().chain(&ENV_EXAMPLES).map(|name| folder.join(name));
+    let mut omissions = Vec::new();
+    let documents = merging::documents(root, files, shell, &mut omissions)?;
     let mut reader = Reader {
         folder,
-        env_file: env_files.find(|path| path.is_file()),
-        variables: Variables::new(),
+        documents: &documents,
+        interpolator: Interpolator::new(folder, shell)?,
         services: BTreeMap::new(),
         jobs: Vec::new(),
-        omissions: Vec::new(),
+        omissions,
     };
-    if let Some(path) = &reader.env_file {
-        read_env_file(path, &mut reader.variables)?;
-    }
-    for path in files {
-        let document = yaml::read(root, path)?;
-        reader.add(&document).map_err(|problem| yaml::located(root, path, problem))?;
+    for Document { name, node } in &documents {
+        reader.add(node).map_err(|(line, problem)| format!("{name}, line {line}: {problem}"))?;
     }
 
-    let Reader { services, jobs, omissions, .. } = reader;
+    let Reader { interpolator, mut services, jobs, omissions, .. } = reader;
+    for service in services.values_mut() {
+        interpolator.add_env_file(service);
+    }
     let jobs = jobs.iter().filter_map(|name| services.get(name));
-    let commands = jobs.map(|job| crate::text::shell::command_line(&job.command)).collect();
+    let commands = jobs.map(|job| shell::command_line(&job.command)).collect();
     let source = Vec::from_iter(files.iter().map(|path| paths::relative(root, path))).join(" and ");
     let services = services.into_values().collect();
     Ok(Setup { source, services, commands, omissions, ..Setup::default() })
@@ -71,8 +89,8 @@ pub(super) fn read(root: &Path, files: &[PathBuf]) -> Result<Setup, String> {
 struct Reader<'a> {
     /// Relative paths start at the first file.
     folder: &'a Path,
-    env_file: Option<PathBuf>,
-    variables: Variables,
+    documents: &'a [Document],
+    interpolator: Interpolator<'a>,
     services: BTreeMap<String, Service>,
     /// The services that run once before another, as a migration does.
     jobs: Vec<String>,
@@ -81,13 +99,8 @@ struct Reader<'a> {
 
 impl Reader<'_> {
     fn add(&mut self, document: &Node) -> Result<(), Problem> {
-        const RESOLVE: &str =
-            "to resolve it, pass the output of `docker compose config` with --from";
         if !matches!(document.value, Value::Map(_) | Value::Null) {
             return Err((document.line, "expected a map with the key `services`".to_owned()));
-        }
-        if document.get("include").is_some() {
-            self.omissions.push(format!("the files of `include`: {RESOLVE}"));
         }
 
         for (name, node) in document.entries("services")? {
@@ -98,14 +111,18 @@ impl Reader<'_> {
             if !matches!(node.value, Value::Map(_) | Value::Null) {
                 return Err((node.line, format!("the service `{name}` must be a map")));
             }
-            if node.get("extends").is_some() {
-                self.omissions.push(format!("what the service {name} `extends`: {RESOLVE}"));
-            }
 
             let mut service = Service { name: name.clone(), ..earlier.unwrap_or_default() };
             let merged = self.merge(node, &mut service);
             if service.server().is_some() {
                 merged?;
+            }
+            for variable in self.interpolator.take_undefined() {
+                if service.server().is_some() || service.is_built {
+                    self.omissions.push(format!(
+                        "the value of ${variable} in {name}: neither the shell nor .env defines it"
+                    ));
+                }
             }
             self.services.insert(name.clone(), service);
 
@@ -135,21 +152,15 @@ impl Reader<'_> {
             }
             match key.as_str() {
                 "command" => service.command = self.command(value)?,
+                "entrypoint" => service.entrypoint = self.command(value)?,
                 "environment" => self.environment(value, &mut service.variables)?,
-                "env_file" | "ports" | "profiles" | "volumes" => {
+                "configs" | "env_file" | "ports" | "profiles" | "secrets" | "volumes" => {
                     for item in node.items(key) {
                         self.append(key, item, service)?;
                     }
                 }
                 _ => {}
             }
-        }
-
-        let mut texts = service.variables.values().chain(&service.command);
-        if let Some(file) = self.env_file.as_ref().filter(|it| !service.env_files.contains(it))
-            && texts.any(|text| split_reference(text).is_some())
-        {
-            service.env_files.insert(0, file.clone());
         }
         Ok(())
     }
@@ -176,15 +187,41 @@ impl Reader<'_> {
                 let expected = || (item.line, "expected a port such as 5433:5432".to_owned());
                 service.ports.extend(parse_ports(&text).ok_or_else(expected)?);
             }
-            _ => {
-                let mount = match part("target")? {
+            "volumes" => {
+                let text = match part("target")? {
                     Some(target) => format!("{}:{target}", part("source")?.unwrap_or_default()),
                     None => self.resolved(item)?,
                 };
-                if let Some((source, _)) = mount.split_once(&format!(":{INIT_FOLDER}")) {
-                    service.init.push(self.path(source));
+                // Any other source is the name of a volume, which starts empty.
+                let is_bind = item.text_of("type") == Some("bind") || text.starts_with(['.', '/']);
+                if let [source, target, ..] = Vec::from_iter(text.split(':'))[..]
+                    && is_bind
+                {
+                    service.mount(self.path(source), target);
                 }
             }
+            _ => self.grant(key, item, service)?,
+        }
+        Ok(())
+    }
+
+    /// Mounts an item of the key `secrets` or `configs`.
+    fn grant(&self, key: &str, item: &Node, service: &mut Service) -> Result<(), Problem> {
+        let name = self.resolved(item.get("source").unwrap_or(item))?;
+        let target = item.get("target").map(|it| self.resolved(it)).transpose()?;
+        let folder = Path::new(if key == "secrets" { "/run/secrets" } else { "/" });
+        let target = folder.join(target.as_ref().unwrap_or(&name));
+
+        let mut documents = self.documents.iter().rev();
+        let Some(definition) = documents.find_map(|it| it.node.get(key)?.get(&name)) else {
+            return Ok(());
+        };
+        if let Some(file) = definition.get("file") {
+            service.mounts.insert(target, self.path(&self.resolved(file)?));
+        } else if let Some(content) = definition.get("content") {
+            service.texts.insert(target, self.referring(content)?);
+        } else if let Some(variable) = definition.text_of("environment") {
+            service.texts.extend(self.interpolator.reference(variable).map(|it| (target, it)));
         }
         Ok(())
     }
@@ -193,12 +230,11 @@ impl Reader<'_> {
         match &node.value {
             Value::List(words) => words.iter().map(|word| self.referring(word)).collect(),
             Value::Null => Ok(Vec::new()),
-            _ => crate::text::shell::split(&self.referring(node)?)
-                .map_err(|problem| (node.line, problem)),
+            _ => shell::split(&self.referring(node)?).map_err(|problem| (node.line, problem)),
         }
     }
 
-    /// It is a map, or a list of `NAME=value`. A name without a value is that of `.env`.
+    /// It is a map, or a list of `NAME=value`. A name alone has the value of the shell or `.env`.
     fn environment(&self, node: &Node, variables: &mut Variables) -> Result<(), Problem> {
         let mut entries = Vec::new();
         match &node.value {
@@ -226,7 +262,7 @@ impl Reader<'_> {
         }
 
         for (name, value) in entries {
-            match value.or_else(|| self.reference(&name)) {
+            match value.or_else(|| self.interpolator.reference(&name)) {
                 Some(value) => variables.insert(name, value),
                 None => variables.remove(&name),
             };
@@ -240,26 +276,13 @@ impl Reader<'_> {
         if relative.contains("..") { path.canonicalize().unwrap_or(path) } else { path }
     }
 
-    /// A value with the values of its variables.
     fn resolved(&self, node: &Node) -> Result<String, Problem> {
-        let own = |name: &str| (name == "PWD").then(|| self.folder.display().to_string());
-        interpolated(node, &|name| self.variables.get(name).cloned().or_else(|| own(name)))
+        self.interpolator.resolved(node)
     }
 
-    /// A value with references to its variables, which may be secret.
     fn referring(&self, node: &Node) -> Result<String, Problem> {
-        interpolated(node, &|name| self.reference(name))
+        self.interpolator.referring(node)
     }
-
-    fn reference(&self, name: &str) -> Option<String> {
-        let value = self.variables.get(name)?;
-        Some(if value.is_empty() { String::new() } else { format!("${{{name}}}") })
-    }
-}
-
-fn interpolated(node: &Node, lookup: &dyn Fn(&str) -> Option<String>) -> Result<String, Problem> {
-    let text = node.text().ok_or_else(|| (node.line, "expected a string".to_owned()))?;
-    interpolate(text, lookup).map_err(|problem| (node.line, problem))
 }
 
 fn has_tag(node: &Node, tag: &str) -> bool {
@@ -270,11 +293,12 @@ fn has_tag(node: &Node, tag: &str) -> bool {
 fn clear(service: &mut Service, key: &str) {
     match key {
         "command" => service.command.clear(),
+        "entrypoint" => service.entrypoint.clear(),
         "environment" => service.variables.clear(),
         "env_file" => service.env_files.clear(),
         "ports" => service.ports.clear(),
         "profiles" => service.profiles.clear(),
-        "volumes" => service.init.clear(),
+        "volumes" => service.mounts.retain(|target, _| target.starts_with("/run/secrets")),
         _ => {}
     }
 }

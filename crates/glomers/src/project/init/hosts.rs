@@ -1,4 +1,12 @@
 //! Turns the services that are built-in servers into hosts, and says why the others are omitted.
+//!
+//! - `variables`: a service's environment;
+//! - `arguments`: its command;
+//! - `files`: its mounts.
+
+mod arguments;
+mod files;
+mod variables;
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -31,7 +39,8 @@ pub(super) fn of_services(root: &Path, all: &[Service], omissions: &mut Vec<Stri
         let reason = match service.server() {
             _ if !is_on => format!("it runs only in the profile {}", profiles[0]),
             Some((server, flavor)) => {
-                let mut host = translate(root, service, server, flavor, omissions);
+                let host = Host::new(server, flavor);
+                let mut host = Translation { root, service, host, omissions }.finish();
                 host.ports.retain(|(port, _)| taken_ports.insert(*port));
                 hosts.push(host);
                 continue;
@@ -77,60 +86,32 @@ impl Host {
     }
 }
 
-fn translate(
-    root: &Path,
-    service: &Service,
-    server: &'static Server,
-    flavor: &Flavor,
-    omissions: &mut Vec<String>,
-) -> Host {
-    let mut host = Host::new(server, flavor);
-    let mut omit =
-        |what: &str, why: &str| omissions.push(format!("{what} of {}: {why}", service.name));
+/// Makes the host of one service.
+struct Translation<'a> {
+    root: &'a Path,
+    service: &'a Service,
+    host: Host,
+    omissions: &'a mut Vec<String>,
+}
 
-    host.name = host_name(&service.name);
-    if let Some(version) = servers::major_version(service.image_parts().1.trim_start_matches("pg"))
-    {
-        host.builtin += &format!(":{version}");
-    }
-    host.ports.clone_from(&service.ports);
-    host.env_files = service.env_files.iter().map(|path| paths::relative(root, path)).collect();
+impl Translation<'_> {
+    fn finish(mut self) -> Host {
+        let Self { root, service, host, .. } = &mut self;
+        host.name = host_name(&service.name);
+        let tag = service.image_parts().1;
+        if let Some(version) = servers::major_version(tag.trim_start_matches("pg")) {
+            host.builtin += &format!(":{version}");
+        }
+        host.ports.clone_from(&service.ports);
+        host.env_files = service.env_files.iter().map(|path| paths::relative(root, path)).collect();
 
-    for (name, value) in &service.variables {
-        if server.variables.contains(name) {
-            host.variables.insert(name.clone(), value.clone());
-        } else if !server.needless_variables.contains(name) {
-            omit(&format!("the variable {name}"), "the built-in server does not read it");
-        }
-    }
-    for path in &service.init {
-        let relative = paths::relative(root, path);
-        match path.exists() {
-            true => host.init.push(relative),
-            false => omit(&format!("the script {relative}"), "it does not exist"),
-        }
+        self.add_variables();
+        self.add_arguments();
+        self.add_files();
+        self.host
     }
 
-    // An official image adds the server's name before options.
-    let is_server = |word: &String| server.flavors.iter().any(|it| word.ends_with(&it.server));
-    let words = match &service.command[..] {
-        [first, rest @ ..] if is_server(first) => rest,
-        [first, ..] if !first.starts_with('-') => {
-            omit("the command", "it is not the server itself");
-            &[]
-        }
-        words => words,
-    };
-    for option in words.chunk_by(|_, next| !next.starts_with('-')) {
-        let name = if option[0] == "-c" { option.last() } else { option.first() };
-        let name = name.and_then(|it| it.trim_start_matches('-').split('=').next()).unwrap_or("");
-        if server.durability_options.contains(&name.replace('-', "_")) {
-            omit(&format!("the option {name}"), "a sweep needs the data to survive a kill");
-        } else if option.iter().any(|word| word.starts_with('/') || word.contains("=/")) {
-            omit(&format!("the argument {name}"), "it is a path in the container");
-        } else {
-            host.arguments.extend_from_slice(option);
-        }
+    fn omit(&mut self, what: &str, why: &str) {
+        self.omissions.push(format!("{what} of {}: {why}", self.service.name));
     }
-    host
 }

@@ -1,29 +1,18 @@
 //! What workflows and Compose files have in common.
 
-use std::path::PathBuf;
+mod docker_run;
 
-use glomers_workbench::internal::Variables;
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
 
+use glomers_workbench::internal::{Variables, read_env_file};
+
+pub(super) use self::docker_run::of_docker_run;
 use crate::project::servers::{self, Flavor, Server};
 
 /// A project's instructions usually say to copy one of these to `.env`.
 pub(super) const ENV_EXAMPLES: [&str; 3] = [".env.example", ".env.sample", ".env.template"];
-
-/// What the files say about the tests' surroundings.
-#[derive(Debug, Default)]
-pub(super) struct Setup {
-    /// The files, in words.
-    pub(super) source: String,
-    /// Whether that is the job of a workflow, which has all the tests' variables.
-    pub(super) is_job: bool,
-    pub(super) services: Vec<Service>,
-    /// Those of the tests.
-    pub(super) variables: Variables,
-    /// The shell's lines that prepare and run the tests.
-    pub(super) commands: Vec<String>,
-    /// What could not be translated, each with its reason.
-    pub(super) omissions: Vec<String>,
-}
 
 /// A container. In its texts, `${NAME}` stands for a variable of `env_files`.
 #[derive(Debug, Default)]
@@ -35,19 +24,14 @@ pub(super) struct Service {
     pub(super) profiles: Vec<String>,
     pub(super) variables: Variables,
     pub(super) env_files: Vec<PathBuf>,
+    pub(super) entrypoint: Vec<String>,
     pub(super) command: Vec<String>,
     /// Each port of `localhost`, with the container's port that it leads to.
     pub(super) ports: Vec<(u16, u16)>,
-    /// The project's files and folders in /docker-entrypoint-initdb.d.
-    pub(super) init: Vec<PathBuf>,
-}
-
-impl Setup {
-    /// The first service that is built from the project, and has any variables.
-    pub(super) fn application(&self) -> Option<&Service> {
-        let is_configured = |it: &&Service| !it.variables.is_empty() || !it.env_files.is_empty();
-        self.services.iter().filter(|service| service.is_built).find(is_configured)
-    }
+    /// The project's files and folders, by their paths in the container.
+    pub(super) mounts: BTreeMap<PathBuf, PathBuf>,
+    /// The same for the files whose text is in the Compose file or in a variable.
+    pub(super) texts: BTreeMap<PathBuf, String>,
 }
 
 impl Service {
@@ -60,6 +44,44 @@ impl Service {
 
     pub(super) fn server(&self) -> Option<(&'static Server, &'static Flavor)> {
         servers::named(self.image_parts().0)
+    }
+
+    /// Shows the file or folder at the absolute path `source` in the container, as `target`.
+    pub(super) fn mount(&mut self, source: impl Into<PathBuf>, target: &str) {
+        self.mounts.insert(target.into(), source.into());
+    }
+
+    /// The project's file or folder that the container has at this path. It may not exist.
+    pub(super) fn source_of(&self, target: &Path) -> Option<PathBuf> {
+        let mounted = target.ancestors().find(|folder| self.mounts.contains_key(*folder))?;
+        let mut source = self.mounts[mounted].clone();
+        source.extend(target.strip_prefix(mounted).ok()?);
+        Some(source)
+    }
+
+    /// The text of the file that the container has at this path, without its last line break.
+    pub(super) fn text_of(&self, target: &Path) -> Option<String> {
+        let read = || fs::read_to_string(self.source_of(target)?).ok();
+        let text = self.texts.get(target).cloned().or_else(read)?;
+        Some(text.trim_end_matches('\n').to_owned())
+    }
+
+    /// Its variables, including a reference to each of its env files' variables.
+    pub(super) fn all_variables(&self) -> Variables {
+        let references = self.file_variables().into_keys().map(|name| {
+            let reference = format!("${{{name}}}");
+            (name, reference)
+        });
+        references.chain(self.variables.clone()).collect()
+    }
+
+    /// The variables of its env files. A run reports a file that can't be read.
+    pub(super) fn file_variables(&self) -> Variables {
+        let mut variables = Variables::new();
+        for path in &self.env_files {
+            let _result = read_env_file(path, &mut variables);
+        }
+        variables
     }
 }
 
@@ -77,4 +99,28 @@ pub(super) fn parse_ports(text: &str) -> Option<Vec<(u16, u16)>> {
     };
     let pairs = range(host)?.zip(range(container)?);
     Some(pairs.filter(|(port, _)| *port > 0 && protocol.eq_ignore_ascii_case("tcp")).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_ports_of_the_specification_are_read() {
+        for (text, expected) in [
+            ("3000", &[(3000, 3000)][..]),
+            ("3000-3001", &[(3000, 3000), (3001, 3001)]),
+            ("9090-9091:8080-8081", &[(9090, 8080), (9091, 8081)]),
+            ("49100:22", &[(49100, 22)]),
+            ("8000-9000:80", &[(8000, 80)]),
+            ("127.0.0.1:8001:8001", &[(8001, 8001)]),
+            ("127.0.0.1:5000-5001:5000-5001", &[(5000, 5000), (5001, 5001)]),
+            ("::1:6000:6000", &[(6000, 6000)]),
+            ("[::1]:6001:6001", &[(6001, 6001)]),
+            ("6060:6060/udp", &[]),
+        ] {
+            assert_eq!(parse_ports(text).as_deref(), Some(expected), "{text}");
+        }
+        assert_eq!(parse_ports("http"), None);
+    }
 }
