@@ -89,7 +89,8 @@ pub(super) async fn archive(
     Ok((headers, Body::from_stream(chunks)).into_response())
 }
 
-/// Writes an archive of what a store shows of a directory. Links are left out: they may lead anywhere.
+/// Writes an archive of what a store shows of a directory. Links are left out: they may lead
+/// anywhere.
 fn pack(
     store: &Store,
     directory: &FilePath,
