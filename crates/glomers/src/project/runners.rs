@@ -29,13 +29,19 @@ macro_rules! files {
 /// The plugins and scripts that the definitions name.
 const FILES: &[(&str, &str)] = files![
     "GlomersLauncher.java",
+    "glomers_circus.cjs",
     "glomers_django.py",
     "glomers_jest.cjs",
     "glomers_marks.py",
     "glomers_minitest.rb",
+    "glomers_mocha.cjs",
+    "glomers_node.cjs",
     "glomers_pytest.py",
     "glomers_rspec.rb",
+    "glomers_selection.cjs",
     "glomers_tap.rb",
+    "glomers_vitest.mjs",
+    "glomers_vitest_setup.mjs",
     "maven.sh",
     "suites.sh",
 ];
@@ -58,7 +64,8 @@ pub(super) struct Runner {
     files: Vec<String>,
     /// The plain keys of `[test]`.
     pub(super) keys: toml::Table,
-    /// Its commands. `@TESTS@` is the key `tests`, or else `default_tests`. The
+    /// Its commands. `@TESTS@` is the key `tests`, or else `default_tests`. `@FILES@` is the same
+    /// without the names of cases, and `@TEST_LINES@` is one word with a line for each item. The
     /// script `build` has `@BUILD_TESTS@` and `@BUILD_ARGS@` instead.
     pub(super) scripts: Scripts,
     pub(super) default_tests: Vec<String>,
@@ -82,6 +89,8 @@ pub(super) struct Detection {
     pub(super) commands: Vec<String>,
     /// Further command lines, each with the option that does the same.
     pub(super) loaders: BTreeMap<String, String>,
+    /// The command lines of other runners whose tests it can run, but not with their options.
+    pub(super) replaces: Vec<String>,
     /// The options that are known to work in `args`. `=` marks one with a value, here and below.
     pub(super) options: Vec<String>,
     /// The same for those that must follow `--`.

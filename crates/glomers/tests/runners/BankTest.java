@@ -1,9 +1,13 @@
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.DynamicContainer.dynamicContainer;
+import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
 import java.io.IOException;
 import java.net.Socket;
-import org.junit.jupiter.api.DisplayName;
+import java.util.List;
+import org.junit.jupiter.api.DynamicNode;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -34,9 +38,12 @@ class BankTest {
         }
     }
 
-    @Test
-    @DisplayName("/ (GET)")
-    void pay() throws IOException {
-        add("second");
+    @TestFactory
+    DynamicNode pay() {
+        DynamicNode empty = dynamicTest("nothing", () -> {});
+        return dynamicContainer("by card", List.of(empty, dynamicTest("/ (GET)", () -> add("second"))));
     }
+
+    @Test
+    void payTwice() {}
 }

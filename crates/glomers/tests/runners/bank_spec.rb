@@ -1,6 +1,6 @@
 require_relative "../bank"
 
-RSpec.describe "balance > marker" do
+RSpec.describe "balance > marker", retry: 3 do
   it("/ (GET)") { add("first") }
   it("/ (GET) twice") { expect(1).to eq(1) }
 

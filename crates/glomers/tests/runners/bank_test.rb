@@ -2,7 +2,7 @@ require "minitest/autorun"
 require_relative "../bank"
 
 class BankTest < Minitest::Test
-  define_method("test_/ (GET)") { assert add("first") }
+  define_method("test_/pay/ (GET)") { assert add("first") }
 
   def test_pay
     assert add("second")

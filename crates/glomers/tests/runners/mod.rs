@@ -3,7 +3,8 @@
 //! to a real server.
 //!
 //! Each suite in this folder has two cases that write to Redis. Their names have special
-//! characters, and are parts of the names of other cases.
+//! characters, and are parts of the names of other cases. Where a runner can retry a case, the
+//! suite asks for that, which would double its write.
 
 mod build;
 
@@ -45,10 +46,26 @@ fn node_project(manifest: &str, path: &str, suite: &str) -> Option<Sandbox> {
     Some(sandbox)
 }
 
+/// Writes `changed.toml`, in which the table `[test]` of the cluster file is edited.
+fn change_test(sandbox: &Sandbox, edit: impl FnOnce(&mut toml::Table)) {
+    let text = fs::read_to_string(sandbox.path().join("cluster.toml")).expect("it is written");
+    let mut file: toml::Table = text.parse().expect("it is TOML");
+    edit(file["test"].as_table_mut().expect("it is a table"));
+    sandbox.write("changed.toml", file.to_string());
+}
+
+fn set_items(test: &mut toml::Table, items: &[&str]) {
+    test.insert("tests".to_owned(), items.to_vec().into());
+}
+
+fn set_variable(test: &mut toml::Table, name: &str) {
+    let variables = test.entry("env").or_insert_with(|| toml::Table::new().into());
+    variables.as_table_mut().expect("it is a table").insert(name.to_owned(), "1".into());
+}
+
 /// Sweeps the first seeds of the plan, with a variable that the suite reads.
 fn sweep_with(sandbox: &Sandbox, variable: &str, seeds: &str) -> Ended {
-    let text = fs::read_to_string(sandbox.path().join("cluster.toml")).expect("it is written");
-    sandbox.write("changed.toml", text.replace("[test]", &format!("[test]\nenv.{variable} = '1'")));
+    change_test(sandbox, |test| set_variable(test, variable));
     sandbox.glomers(format!("sweep changed.toml --strategy points --seeds {seeds}"))
 }
 
@@ -70,9 +87,22 @@ fn listen_at_address_of_redis(sandbox: &Sandbox) -> TcpListener {
     server
 }
 
-/// A lost reply fails the suite at `position`: the end of a file's path, and a line.
+/// What [`check`] expects of a project.
+struct Expected<'a> {
+    runner: &'a str,
+    /// A case that writes, as reports name it.
+    case: &'a str,
+    /// Where a lost reply fails the suite: the end of a file's path, and a line.
+    position: (&'a str, u32),
+    /// Items of the key `tests` that select one case each. The first case writes.
+    items: [&'a str; 2],
+    /// An item that selects nothing.
+    absent: &'a str,
+}
+
 #[track_caller]
-fn check(project: Option<Sandbox>, runner: &str, case: &str, position: (&str, u32)) {
+fn check(project: Option<Sandbox>, expected: &Expected<'_>) {
+    let &Expected { runner, case, position: (file, line), items, absent } = expected;
     let Some(sandbox) = project else { return };
     let real_server = listen_at_address_of_redis(&sandbox);
     sandbox.glomers("init").expect_code(0).expect_noted(&[&format!("runner {runner}")]);
@@ -82,11 +112,21 @@ fn check(project: Option<Sandbox>, runner: &str, case: &str, position: (&str, u3
     correct.expect_code(0).expect_said(&["2 interrupted", "data compared after 2 of 2", case]);
     assert!(!correct.stdout.contains(SELECTION_PROBLEM), "{}", correct.stdout);
 
-    let (file, line) = position;
     let log = sandbox.read("node-logs/test.log");
     assert_each_line(&log, "stack of failure", &format!(r#"{file}","line":{line}"#));
 
-    sweep_with(&sandbox, "RETRY", "0..1").expect_code(2).expect_said(&["takes effect twice"]);
+    change_test(&sandbox, |test| {
+        set_items(test, &items);
+        set_variable(test, "RETRY");
+    });
+    let retrying = sandbox.glomers("sweep changed.toml --strategy points --seeds 0..1");
+    retrying.expect_code(2).expect_said(&["2 cases", "takes effect twice"]);
+
+    change_test(&sandbox, |test| set_items(test, &[items[1], absent]));
+    let misspelled = sandbox.glomers("test --cluster changed.toml --nemesis none --time-limit 1");
+    let report = [misspelled.stdout, misspelled.stderr].concat();
+    let name = absent.rsplit([':', '#', '.']).next().expect("it has a name");
+    assert!(misspelled.code != Some(0) && report.contains(name), "{report}");
 
     let connection = real_server.accept().map(drop).map_err(|error| error.kind());
     assert_eq!(connection, Err(ErrorKind::WouldBlock), "the real server has a connection");
@@ -96,8 +136,15 @@ fn check(project: Option<Sandbox>, runner: &str, case: &str, position: (&str, u3
 #[ignore = "needs Redis and pytest"]
 fn pytest() {
     let files = [("pytest.ini", ""), ("tests/test_bank.py", include_str!("test_bank.py"))];
-    let case = "tests.test_bank.TestAccount::test_get[Ann Lee (owner)]";
-    check(project(("python3", "-cimport pytest"), &files), "pytest", case, ("/test_bank.py", 11));
+    let project = project(("python3", "-cimport pytest, pytest_rerunfailures"), &files);
+    let expected = Expected {
+        runner: "pytest",
+        case: "tests.test_bank.TestAccount::test_get[Ann Lee (owner)]",
+        position: ("/test_bank.py", 11),
+        items: ["tests/test_bank.py::test_pay", "tests/test_bank.py::TestAccount::test_get[Bob]"],
+        absent: "tests/test_bank.py::test_absent",
+    };
+    check(project, &expected);
 }
 
 #[test]
@@ -135,7 +182,15 @@ fn django_project() -> Option<Sandbox> {
 #[test]
 #[ignore = "needs Redis and Django"]
 fn django() {
-    check(django_project(), "django", "test_bank.BankTest.test_pay", ("/bank.py", 10));
+    let project = django_project();
+    let expected = Expected {
+        runner: "django",
+        case: "test_bank.BankTest.test_pay",
+        position: ("/bank.py", 10),
+        items: ["test_bank.BankTest.test_pay", "test_bank.BankTest.test_get"],
+        absent: "test_bank.BankTest.test_absent",
+    };
+    check(project, &expected);
 }
 
 #[test]
@@ -148,12 +203,15 @@ fn go_with_equal_names_in_two_packages() {
         ("refunds/bank_test.go", include_str!("bank_test.go")),
         ("refunds/word", "second"),
     ];
-    check(
-        project(("go", "version"), &files),
-        "go",
-        "refunds › TestPay//_(GET)",
-        ("bank_test.go", 27),
-    );
+    let project = project(("go", "version"), &files);
+    let expected = Expected {
+        runner: "go",
+        case: "refunds › TestPay//_(GET)",
+        position: ("bank_test.go", 27),
+        items: ["./orders::TestPay// (GET)", "./refunds::TestPayTwice"],
+        absent: "./orders::TestPay/absent",
+    };
+    check(project, &expected);
 }
 
 #[test]
@@ -161,8 +219,19 @@ fn go_with_equal_names_in_two_packages() {
 fn jest() {
     // Babel would take most of the time.
     let manifest = r#"{ "jest": { "transform": {} } }"#;
-    let project = node_project(manifest, "bank.test.js", SUITE_IN_JAVASCRIPT);
-    check(project, "jest", "bank.test.js › balance > marker #deposit()", ("/bank.test.js", 12));
+    let suite = [SUITE_IN_JAVASCRIPT, "jest.retryTimes(2);"].concat();
+    let project = node_project(manifest, "[id]/bank.test.js", &suite);
+    let expected = Expected {
+        runner: "jest",
+        case: "[id]/bank.test.js › balance > marker #deposit()",
+        position: ("/bank.test.js", 12),
+        items: [
+            "[id]/bank.test.js::balance > marker > #deposit()",
+            "[id]/bank.test.js::/ (GET) twice",
+        ],
+        absent: "[id]/bank.test.js::absent",
+    };
+    check(project, &expected);
 }
 
 #[test]
@@ -187,31 +256,62 @@ fn no_run_of_jest_transforms_a_file_again() {
 #[ignore = "needs Redis and Vitest"]
 fn vitest() {
     let manifest = r#"{ "devDependencies": { "vitest": "3" } }"#;
-    let suite = ["import { describe, it } from 'vitest';\n", SUITE_IN_JAVASCRIPT].concat();
-    let case = "bank.test.js::balance > marker > #deposit";
-    check(node_project(manifest, "bank.test.js", &suite), "vitest", case, ("bank.test.js", 13));
+    let suite = SUITE_IN_JAVASCRIPT.replace("() => add", "{ retry: 2 }, () => add");
+    let suite = ["import { describe, it } from 'vitest';\n", &suite].concat();
+    let project = node_project(manifest, "bank.test.js", &suite);
+    let expected = Expected {
+        runner: "vitest",
+        case: "bank.test.js::balance > marker > #deposit",
+        position: ("bank.test.js", 13),
+        items: ["bank.test.js::balance > marker > #deposit()", "bank.test.js::/ (GET) twice"],
+        absent: "bank.test.js::absent",
+    };
+    check(project, &expected);
 }
 
 #[test]
 #[ignore = "needs Redis and Mocha"]
 fn mocha() {
-    let manifest = r#"{ "devDependencies": { "mocha": "10" } }"#;
-    let project = node_project(manifest, "test/bank.js", SUITE_IN_JAVASCRIPT);
-    check(project, "mocha", "balance > marker deposit()", ("test/bank.js", 12));
+    let manifest = r#"{
+        "devDependencies": { "mocha": "10" },
+        "mocha": { "spec": "other.js", "fgrep": "slow", "invert": true }
+    }"#;
+    let retries = "beforeEach(function () { this.currentTest.retries(2); });";
+    let project = node_project(manifest, "test/bank.js", &[SUITE_IN_JAVASCRIPT, retries].concat());
+    if let Some(sandbox) = &project {
+        sandbox.write("other.js", "it('is not in tests', () => {});");
+    }
+    let expected = Expected {
+        runner: "mocha",
+        case: "balance > marker deposit()",
+        position: ("test/bank.js", 12),
+        items: ["test/bank.js::balance > marker > #deposit()", "test/bank.js::/ (GET) twice"],
+        absent: "test/bank.js::absent",
+    };
+    check(project, &expected);
 }
 
 #[test]
 #[ignore = "needs Redis and Node.js"]
 fn node() {
     let manifest = r#"{ "scripts": { "test": "node --test" } }"#;
-    let suite = ["const { describe, it } = require('node:test');\n", SUITE_IN_JAVASCRIPT].concat();
+    let subtests = "async (t) => { await t.test('a', () => add('first')); await t.test('b'); }";
+    let suite = [
+        "const { describe, it } = require('node:test');\n",
+        &SUITE_IN_JAVASCRIPT.replace(r#"() => add("first")"#, subtests),
+        "describe('other', () => it('#deposit()', () => {}));",
+    ]
+    .concat();
     let files = [("package.json", manifest), ("bank.test.js", &suite)];
-    check(
-        project(("node", "--version"), &files),
-        "node",
-        "balance > marker › #deposit()",
-        ("/bank.test.js", 13),
-    );
+    let project = project(("node", "--version"), &files);
+    let expected = Expected {
+        runner: "node",
+        case: "balance > marker › #deposit()",
+        position: ("/bank.test.js", 13),
+        items: ["bank.test.js::/ (GET) > a", "bank.test.js::other > #deposit()"],
+        absent: "bank.test.js::absent",
+    };
+    check(project, &expected);
 }
 
 #[test]
@@ -223,12 +323,15 @@ fn cargo() {
         ("build.rs", include_str!("build-script.rs.txt")),
         ("tests/api.rs", include_str!("bank.rs.txt")),
     ];
-    check(
-        project(("cargo", "--version"), &files),
-        "cargo",
-        "bank/api › account::get",
-        ("tests/api.rs", 23),
-    );
+    let project = project(("cargo", "--version"), &files);
+    let expected = Expected {
+        runner: "cargo",
+        case: "bank/api › account::get",
+        position: ("tests/api.rs", 23),
+        items: ["--test=api::pay", "--test=api::account::get"],
+        absent: "--test=api::absent",
+    };
+    check(project, &expected);
 }
 
 #[test]
@@ -238,24 +341,34 @@ fn maven() {
         ("pom.xml", include_str!("pom.xml")),
         ("src/test/java/BankTest.java", include_str!("BankTest.java")),
     ];
-    check(
-        project(("mvn", "--version"), &files),
-        "maven",
-        "BankTest › names(String)[2]",
-        ("BankTest.java", 14),
-    );
+    let project = project(("mvn", "--version"), &files);
+    let expected = Expected {
+        runner: "maven",
+        case: "BankTest › names(String)[2]",
+        position: ("BankTest.java", 18),
+        items: ["BankTest#names(String)[2]", "BankTest#payTwice"],
+        absent: "BankTest#absent",
+    };
+    check(project, &expected);
 }
 
 #[test]
 #[ignore = "needs Redis and RSpec"]
 fn rspec() {
     let files = [
-        (".rspec", "--format documentation"),
+        (".rspec", "--format documentation --require rspec/retry"),
         ("bank.rb", include_str!("bank.rb")),
         ("spec/bank_spec.rb", include_str!("bank_spec.rb")),
     ];
-    let case = "spec/bank_spec.rb › balance > marker #deposit() adds";
-    check(project(("rspec", "--version"), &files), "rspec", case, ("/bank.rb", 6));
+    let project = project(("ruby", "-erequire'rspec';require'rspec/retry'"), &files);
+    let expected = Expected {
+        runner: "rspec",
+        case: "spec/bank_spec.rb › balance > marker #deposit() adds",
+        position: ("/bank.rb", 6),
+        items: ["spec/bank_spec.rb[1:3:1]", "spec/bank_spec.rb:5"],
+        absent: "spec/bank_spec.rb[1:77]",
+    };
+    check(project, &expected);
 }
 
 #[test]
@@ -266,12 +379,18 @@ fn minitest() {
         ("bank.rb", include_str!("bank.rb")),
         ("test/bank_test.rb", include_str!("bank_test.rb")),
     ];
-    check(
-        project(("ruby", "-erequire'minitest'"), &files),
-        "minitest",
-        "BankTest#test_/ (GET)",
-        ("/bank.rb", 6),
-    );
+    let project = project(("ruby", "-erequire'minitest'"), &files);
+    let expected = Expected {
+        runner: "minitest",
+        case: "BankTest#test_/pay/ (GET)",
+        position: ("/bank.rb", 6),
+        items: [
+            "test/bank_test.rb::BankTest#test_pay",
+            "test/bank_test.rb::BankTest#test_/pay/ (GET)",
+        ],
+        absent: "test/bank_test.rb::BankTest#test_absent",
+    };
+    check(project, &expected);
 }
 
 #[test]

@@ -22,6 +22,7 @@ class TestAccount:
             add("first")
 
 
+@pytest.mark.flaky(reruns=2)
 def test_pay():
     add("second")
 

@@ -1,5 +1,6 @@
 //! The keys that a built-in runner adds to the test.
 
+use std::collections::BTreeSet;
 use std::env;
 use std::path::{Path, PathBuf};
 
@@ -10,7 +11,7 @@ use toml::Table;
 use toml::de::DeTable;
 
 use super::{BUILD_FOLDER, Expander, set_search_path, set_variable};
-use crate::project::runners::{self, Runner};
+use crate::project::runners::{self, Runner, split_case};
 use crate::project::{paths, script};
 
 impl Expander<'_> {
@@ -62,9 +63,14 @@ impl Expander<'_> {
             tests.clone_from(&runner.default_tests);
         }
         let arguments = self.words(test.get("args"))?;
+        let mut files = Vec::from_iter(tests.iter().map(|item| split_case(item).0.to_owned()));
+        let mut seen = BTreeSet::new();
+        files.retain(|file| seen.insert(file.clone()));
         let slots = [
             ("@ARGS@", script::words(&arguments)),
             ("@TESTS@", script::words(&tests)),
+            ("@FILES@", script::words(&files)),
+            ("@TEST_LINES@", script::words(&[tests.join("\n")])),
             ("@BUILD_ARGS@", script::words_of_build(&arguments)),
             ("@BUILD_TESTS@", script::words_of_build(&tests)),
         ];

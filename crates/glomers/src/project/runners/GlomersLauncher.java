@@ -2,12 +2,17 @@ import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.lang.reflect.Method;
 import java.nio.file.Paths;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.junit.platform.commons.support.HierarchyTraversalMode;
+import org.junit.platform.commons.support.ReflectionSupport;
 import org.junit.platform.engine.DiscoverySelector;
 import org.junit.platform.engine.TestExecutionResult;
 import org.junit.platform.engine.discovery.ClassNameFilter;
@@ -24,11 +29,14 @@ import org.junit.platform.launcher.core.LauncherFactory;
 
 /**
  * Runs JUnit's tests without Maven, and prints TAP as the cases end. The arguments are the names of
- * classes, or {@code --case CLASS NAME}. Without any, it runs what Surefire and Failsafe would.
+ * classes or {@code CLASS#METHOD}, or else {@code --case CLASS NAME}. Without any, it runs what
+ * Surefire and Failsafe would.
  */
 public final class GlomersLauncher implements TestExecutionListener {
     private static final String TEST_CLASSES = "(.*[.$])?Test.*|.*(Tests?|TestCase|IT)(\\$.*)?";
-    private static final Pattern INVOCATION = Pattern.compile("(.*\\))\\[(\\d+)]");
+    private static final Pattern INVOCATION = Pattern.compile("(.*\\))\\[([\\d\\[\\]]+)]");
+    /** The annotations of JUnit Pioneer and of Rerunner, which report a failed attempt as aborted. */
+    private static final Pattern RETRYING = Pattern.compile("RetryingTest|(Parameterized)?RepeatedIfExceptionsTest");
 
     private final PrintStream output;
     private int count;
@@ -50,7 +58,7 @@ public final class GlomersLauncher implements TestExecutionListener {
             request.selectors(selectCase(launcher, arguments[1], arguments[2]));
         } else {
             for (String name : arguments) {
-                request.selectors(DiscoverySelectors.selectClass(name));
+                request.selectors(selectItem(launcher, name));
             }
         }
 
@@ -60,7 +68,21 @@ public final class GlomersLauncher implements TestExecutionListener {
         System.exit(listener.hasFailed || listener.count == 0 ? 1 : 0);
     }
 
-    /** The invocations of a parameterized test are not discovered, so they are found by number. */
+    /** Exits if the item names a method that is not a test. */
+    private static List<DiscoverySelector> selectItem(Launcher launcher, String item) {
+        String[] parts = item.split("#", 2);
+        if (parts.length == 1) {
+            return Collections.singletonList(DiscoverySelectors.selectClass(item));
+        }
+        List<DiscoverySelector> selectors = selectCase(launcher, parts[0], parts[1]);
+        if (selectors.isEmpty()) {
+            System.err.println("Error: `tests` has \"" + item + "\", but there is no such case");
+            System.exit(1);
+        }
+        return selectors;
+    }
+
+    /** The name is that of a method, or the one under which a case is reported. */
     private static List<DiscoverySelector> selectCase(Launcher launcher, String group, String name) {
         LauncherDiscoveryRequest request = LauncherDiscoveryRequestBuilder.request()
                 .selectors(DiscoverySelectors.selectClass(group))
@@ -71,15 +93,28 @@ public final class GlomersLauncher implements TestExecutionListener {
         List<DiscoverySelector> selectors = new ArrayList<>();
         for (TestIdentifier root : plan.getRoots()) {
             for (TestIdentifier test : plan.getDescendants(root)) {
-                if (nameOf(test).equals(group + " › " + name)) {
+                // A method's name is followed by its parameters, or by a number in JUnit 4.
+                if (nameOf(test).matches(Pattern.quote(group + " › " + name) + "([(\\[].*)?")) {
                     selectors.add(DiscoverySelectors.selectUniqueId(test.getUniqueId()));
                 } else if (invocation.matches() && nameOf(test).equals(group + " › " + invocation.group(1))) {
-                    String segment = "/[test-template-invocation:#" + invocation.group(2) + "]";
-                    selectors.add(DiscoverySelectors.selectUniqueId(test.getUniqueId() + segment));
+                    String[] numbers = invocation.group(2).split("]\\[");
+                    selectors.add(DiscoverySelectors.selectUniqueId(idOfInvocation(test.getUniqueId(), numbers)));
                 }
             }
         }
         return selectors;
+    }
+
+    /** The cases of a template or a factory are not discovered, so they are found by number. */
+    private static String idOfInvocation(String method, String[] numbers) {
+        boolean isFactory = method.contains("/[test-factory:");
+        StringBuilder id = new StringBuilder(method);
+        for (int level = 0; level < numbers.length; level++) {
+            String dynamic = level == numbers.length - 1 ? "dynamic-test" : "dynamic-container";
+            id.append("/[").append(isFactory ? dynamic : "test-template-invocation");
+            id.append(":#").append(numbers[level]).append(']');
+        }
+        return id.toString();
     }
 
     private static String nameOf(TestIdentifier test) {
@@ -106,7 +141,8 @@ public final class GlomersLauncher implements TestExecutionListener {
 
     /** A class counts as a case only if it fails by itself, as in {@code @BeforeAll}. */
     @Override
-    public void executionFinished(TestIdentifier test, TestExecutionResult result) {
+    public void executionFinished(TestIdentifier test, TestExecutionResult reported) {
+        TestExecutionResult result = withoutRetry(test, reported);
         boolean isFailure = result.getStatus() == TestExecutionResult.Status.FAILED;
         if (!test.isTest() && !isFailure) {
             return;
@@ -127,6 +163,25 @@ public final class GlomersLauncher implements TestExecutionListener {
             text.append("\n  ...");
         }
         output.print(text.append('\n'));
+    }
+
+    /** A launcher can't prevent the next attempt, but it can report the failed one. */
+    private static TestExecutionResult withoutRetry(TestIdentifier test, TestExecutionResult result) {
+        Object source = test.getSource().orElse(null);
+        Throwable cause = result.getThrowable().map(Throwable::getCause).orElse(null);
+        if (result.getStatus() != TestExecutionResult.Status.ABORTED || cause == null
+                || !(source instanceof MethodSource) || !isRetried((MethodSource) source)) {
+            return result;
+        }
+        return TestExecutionResult.failed(cause);
+    }
+
+    private static boolean isRetried(MethodSource source) {
+        Class<?> type = DiscoverySelectors.selectClass(source.getClassName()).getJavaClass();
+        Predicate<Method> isSource = method -> method.getName().equals(source.getMethodName());
+        return ReflectionSupport.findMethods(type, isSource, HierarchyTraversalMode.TOP_DOWN).stream()
+                .flatMap(method -> Arrays.stream(method.getAnnotations()))
+                .anyMatch(annotation -> RETRYING.matcher(annotation.annotationType().getSimpleName()).matches());
     }
 
     /** Adds the calls that have led to an error, beginning with those of its root cause. */

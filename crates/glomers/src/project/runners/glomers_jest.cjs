@@ -2,6 +2,7 @@
 "use strict";
 
 const path = require("node:path");
+const { reportMissing } = require("./glomers_selection.cjs");
 
 class Reporter {
   count = 0;
@@ -30,6 +31,8 @@ class Reporter {
 
   onRunComplete() {
     process.stdout.write(`\n1..${this.count}\n`);
+    // After a failure, a case may be missing only because its file could not be loaded.
+    process.once("exit", (status) => status === 0 && reportMissing());
   }
 
   /**

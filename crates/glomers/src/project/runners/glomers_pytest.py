@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import gc
+import inspect
 from collections.abc import Iterator
 from typing import Any
 
 import pytest
 from glomers_marks import patch_clients
 
-# The options of common plugins, by their attributes: coverage, workers, reruns, Django's database.
-OPTIONS = {"no_cov": True, "numprocesses": 0, "dist": "no", "reruns": 0, "reuse_db": True, "create_db": False}
+# The options of common plugins, by their attributes: coverage, workers, Django's database.
+OPTIONS = {"no_cov": True, "numprocesses": 0, "dist": "no", "reuse_db": True, "create_db": False}
+# The packages of the plugins that run a failed case again. A mark would override their options.
+RETRYING_PLUGINS = {"flaky", "pytest_rerunfailures", "pytest_retry"}
 
 # Every run imports the project again, and CPython's garbage collector would scan its modules many
 # times meanwhile. A threshold of zero suspends it until the cases are collected.
@@ -39,6 +42,15 @@ def pytest_load_initial_conftests(early_config: Any) -> Iterator[None]:
 def pytest_cmdline_main(config: Any) -> Iterator[None]:
     override(config.option)
     yield
+
+
+def pytest_sessionstart(session: Any) -> None:
+    """Removes the plugins that retry. Their options and marks are already known, and stay valid."""
+    plugins = session.config.pluginmanager
+    for plugin in plugins.get_plugins():
+        module = inspect.getmodule(plugin)
+        if module and module.__name__.partition(".")[0] in RETRYING_PLUGINS:
+            plugins.unregister(plugin)
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -5,11 +5,21 @@ require_relative "glomers_tap"
 # A formatter for RSpec that prints TAP.
 class GlomersFormatter
   RSpec::Core::Formatters.register(
-    self, :example_started, :example_passed, :example_pending, :example_failed, :message, :dump_summary
+    self, :start, :example_started, :example_passed, :example_pending, :example_failed, :message, :dump_summary
   )
 
   def initialize(_output)
     @messages = []
+  end
+
+  # RSpec ignores an ID or a line that selects nothing.
+  def start(_notification)
+    return if RSpec.world.wants_to_quit
+
+    examples = RSpec.world.all_examples
+    ENV.fetch("GLOMERS_TESTS", "").each_line(chomp: true) do |item|
+      abort "Error: `tests` has #{item.inspect}, but there is no such case" unless exists?(item, examples)
+    end
   end
 
   # An example without a description gets one while it runs, by which it can't be selected.
@@ -41,5 +51,21 @@ class GlomersFormatter
   def dump_summary(summary)
     GlomersTap.fail("outside of examples", @messages.join("\n")) if summary.errors_outside_of_examples_count.positive?
     GlomersTap.finish
+  end
+
+  private
+
+  def exists?(item, examples)
+    match = item.match(/\A(?<file>.+?)(\[(?<ids>[\d\s:,]+)\]|(:\d+)+)\z/) or return true
+    own = examples.select { |example| File.identical?(example.metadata[:rerun_file_path], match[:file]) }
+    return own.any? { |example| selected?(example) } unless match[:ids]
+
+    match[:ids].split(",").all? do |id|
+      own.any? { |example| "#{example.metadata[:scoped_id]}:".start_with?("#{id.strip}:") }
+    end
+  end
+
+  def selected?(example)
+    RSpec.world.filtered_examples[example.example_group].include?(example)
   end
 end

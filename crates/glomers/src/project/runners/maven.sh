@@ -66,7 +66,8 @@ fetch() {
 }
 
 fail() {
-    grep -vE '^\[(INFO|WARNING)\]|^\[ERROR\] *($|To see the full|Re-run Maven|For more information|\[Help)' "$maven_log" || true
+    grep -vE -e '^\[(INFO|WARNING)\]' -e '^\[ERROR\] *($|To see the|Re-run Maven|For more information|\[Help)' \
+        "$maven_log" || true
     echo "Maven's plugins can't use the network here. If one needs a server, turn it off in \`args\`," \
         "as with -Dflyway.skip. If one downloads a file, run \`mvn test-compile\` once yourself."
     exit 1

@@ -185,7 +185,8 @@ impl Package {
         Ok(if folder.is_empty() { self.program_name.clone() } else { folder.into_owned() })
     }
 
-    /// Replaces the program atomically, and only if it has changed: another command may be using it.
+    /// Replaces the program atomically, and only if it has changed: another command may be using
+    /// it.
     fn compile(&self, build_flags: &[String], program: &Path) -> io::Result<()> {
         let scratch = tempfile::tempdir_in(suites::folder()?)?;
         let compiled = scratch.path().join("program");

@@ -24,7 +24,7 @@ pub(super) struct Environment<'a> {
     standard_library: PathBuf,
 }
 
-/// The table `[env]` of [Cargo's configuration](https://doc.rust-lang.org/cargo/reference/config.html).
+/// The table `[env]` of Cargo's configuration.
 #[derive(Default)]
 struct Configuration(BTreeMap<String, Entry>);
 
