@@ -133,7 +133,8 @@ fn project_with_redis() -> Option<Sandbox> {
     const TEST: &str = "import os, redis\n\
         def test_count():\n    \
         if url := os.environ.get('URL'):\n        \
-        assert os.environ['HASH'] == '$2b$10$Qx7' and os.environ['KEY'] == os.environ['OTHER']\n        \
+        assert os.environ['HASH'] == '$2b$10$Qx7'\n        \
+        assert os.environ['KEY'] == os.environ['OTHER']\n        \
         redis.from_url(url).incr('count')\n";
     let is_ready = is_installed("redis-server", "--version")
         && is_installed("python3", "-cimport pytest, redis");

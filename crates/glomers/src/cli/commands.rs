@@ -83,7 +83,10 @@ pub(super) enum Command {
     /// that happens in the simulated machine. In an empty folder, or with a name, this is
     /// `glomers new`.
     #[command(
-        mut_args(|it| if ["from", "command"].contains(&it.get_id().as_str()) { it } else { it.hide(true) }),
+        mut_args(|it| match it.get_id().as_str() {
+            "from" | "command" => it,
+            _ => it.hide(true),
+        }),
         mut_arg("name", |name| name.required(false).default_value("."))
     )]
     Init(init::InitArguments),

@@ -1,5 +1,5 @@
-//! Drafts a cluster file from what a project already has. Nothing here runs anything: `glomers init`
-//! observes the project's own command, tries the drafts, and keeps what works.
+//! Drafts a cluster file from what a project already has. Nothing here runs anything: `glomers
+//! init` observes the project's own command, tries the drafts, and keeps what works.
 //!
 //! - `yaml`: a tree with lines; `compose` and `workflow`: the two formats of a `setup`, which
 //!   declares each `service`; `hosts`: the services that are built-in servers;
@@ -70,13 +70,13 @@ fn read_named(root: &Path, path: &Path) -> Result<Vec<Surroundings>, String> {
         let jobs = workflow::read(root, &files)?.into_iter().take(MAX_JOBS);
         return Ok(jobs.map(|job| Surroundings { job, compose: Setup::default() }).collect());
     }
-    Ok(vec![Surroundings { job: Setup::default(), compose: Setup::of_compose(root, &files)? }])
+    Ok(vec![Surroundings { job: Setup::default(), compose: compose::read(root, &files)? }])
 }
 
 /// A workflow describes the tests' own setup, whereas Compose often describes production. But a
 /// command that the user runs on their own machine is more likely to use Compose.
 fn read_own(root: &Path, command: &[String]) -> Result<Vec<Surroundings>, String> {
-    let compose = || Setup::of_compose(root, &compose::files(root));
+    let compose = || compose::read(root, &compose::files(root));
     let mut jobs = workflow::read(root, &workflow::files(root))?;
     let has_server = jobs.first().is_some_and(Setup::has_server);
     jobs.retain(|job| job.has_server() == has_server);
@@ -84,7 +84,8 @@ fn read_own(root: &Path, command: &[String]) -> Result<Vec<Surroundings>, String
 
     let mut all = Vec::new();
     for job in jobs {
-        // A job without servers may still start those of Compose, and give the tests their variables.
+        // A job without servers may still start those of Compose, and give the tests their
+        // variables.
         let compose = if has_server { Setup::default() } else { compose()? };
         all.push(Surroundings { job, compose });
     }

@@ -61,8 +61,8 @@ pub(super) fn children(folder: &Path) -> Vec<PathBuf> {
     paths
 }
 
-/// The project's own files below a folder, in alphabetical order: those that are not hidden, ignored
-/// by Git, or part of a dependency. Links to folders are not followed.
+/// The project's own files below a folder, in alphabetical order: those that are not hidden,
+/// ignored by Git, or part of a dependency. Links to folders are not followed.
 pub(super) fn own_files(folder: &Path) -> Vec<PathBuf> {
     let is_in_repository = repository(folder).join(".git").exists();
     let mut walk = WalkBuilder::new(folder);

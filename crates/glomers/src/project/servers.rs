@@ -55,8 +55,9 @@ pub(super) struct Server {
     pub(super) missing_table: Option<String>,
     /// The same for a user or a database, with the variable that creates it.
     pub(super) missing_names: BTreeMap<String, String>,
-    /// The name of its clients' default Unix socket, and the variables that make them use TCP.
-    pub(super) socket: Option<String>,
+    /// Parts of the errors of a client without an address or a user, and the variables that it
+    /// needs.
+    pub(super) unconfigured_client: Vec<String>,
     pub(super) client_variables: BTreeMap<String, String>,
 }
 

@@ -30,16 +30,26 @@ const INTERPRETER_COMMANDS: [&str; 2] = ["exec", "run"];
 /// A script has the same name with one of these.
 const EXTENSIONS: [&str; 4] = [".js", ".cjs", ".mjs", ".rb"];
 
-/// Each command of each runner, with the option that it implies.
-static RUNNERS: LazyLock<Vec<(Pattern, &Runner, Option<&String>)>> = LazyLock::new(|| {
+static COMMANDS: LazyLock<Vec<(Pattern, &Runner, Relation)>> = LazyLock::new(|| {
     let mut all = Vec::new();
     for runner in runners::ALL.iter() {
-        let Detection { commands, loaders, .. } = &runner.detection;
-        all.extend(commands.iter().map(|it| (Pattern::new(it), runner, None)));
-        all.extend(loaders.iter().map(|(it, option)| (Pattern::new(it), runner, Some(option))));
+        let Detection { commands, loaders, replaces, .. } = &runner.detection;
+        let mut add = |command, relation| all.push((Pattern::new(command), runner, relation));
+        commands.iter().for_each(|command| add(command, Relation::Starts));
+        loaders.iter().for_each(|(command, option)| add(command, Relation::Implies(option)));
+        replaces.iter().for_each(|command| add(command, Relation::IsReplaced));
     }
     all
 });
+
+/// What a command has to do with a runner.
+#[derive(Debug, Clone, Copy)]
+enum Relation {
+    Starts,
+    /// It starts the runner with this option.
+    Implies(&'static String),
+    IsReplaced,
+}
 
 /// A program's name, followed by its first operands or by one of its options. Each word may have
 /// wildcards.
@@ -77,6 +87,8 @@ pub(super) struct Call {
     words: Vec<String>,
     /// The options of the Node.js that loads it.
     pub(super) node_options: Vec<String>,
+    /// The name of the runner that the project starts instead, if any.
+    pub(super) replaced: Option<String>,
 }
 
 /// The programs of a command line, the outermost first. `words` begins with the program.
@@ -145,11 +157,18 @@ impl Call {
     pub(super) fn of(layers: &[Layer<'_>]) -> Option<Self> {
         let mut node_options = Vec::new();
         for layer in layers {
-            for (pattern, runner, implied) in RUNNERS.iter() {
-                if let Some(arguments) = pattern.matches(*layer) {
-                    let words = implied.iter().copied().cloned().chain(arguments).collect();
-                    return Some(Self { runner, words, node_options });
+            for (pattern, runner, relation) in COMMANDS.iter() {
+                let Some(mut words) = pattern.matches(*layer) else { continue };
+                let mut replaced = None;
+                match *relation {
+                    Relation::Starts => {}
+                    Relation::Implies(option) => words.insert(0, option.clone()),
+                    Relation::IsReplaced => {
+                        words.retain(|word| !is_option(word));
+                        replaced = Some(layer.name.to_owned());
+                    }
                 }
+                return Some(Self { runner, words, node_options, replaced });
             }
             if layer.name == "node" {
                 node_options.extend_from_slice(&layer.arguments[..layer.own]);
@@ -158,7 +177,8 @@ impl Call {
         None
     }
 
-    /// `selects` tells whether a word names any tests, and so is not the value of an unknown option.
+    /// `selects` tells whether a word names any tests, and so is not the value of an unknown
+    /// option.
     pub(super) fn arguments(&self, selects: &dyn Fn(&str) -> bool) -> Arguments {
         let detection = &self.runner.detection;
         let mut sorted = Arguments::default();
@@ -216,7 +236,8 @@ impl Arguments {
 
 /// Whether an option takes a value, if it is listed.
 fn takes_value(options: &[String], name: &str) -> Option<bool> {
-    // A wildcard of a name does not match a slash, which a value such as that of `-Ilib/a` may have.
+    // A wildcard of a name does not match a slash, which a value such as that of `-Ilib/a` may
+    // have.
     let name = name.split('/').next().unwrap_or(name);
     let listed = options.iter().find(|it| paths::matches(it.trim_end_matches('='), name))?;
     Some(listed.ends_with('='))
@@ -254,6 +275,8 @@ mod tests {
             ),
             ("pytest --slow tests/a.py --cov --ds=a.b", "pytest |--ds=a.b --slow|tests/a.py"),
             ("python manage.py test --parallel --settings a shop", "django |--settings a|shop"),
+            ("django-admin test --pythonpath=. -v2", "django |--pythonpath=.|"),
+            ("python -m unittest -b -s tests", "pytest ||tests"),
             ("go test -race -p 1 --tags it -run A -coverprofile=c ./...", "go |--tags it|./..."),
             ("gotestsum --format short -- -tags=it ./a", "go |-tags=it|./a"),
             (

@@ -10,7 +10,8 @@ use super::setup::{Setup, Step};
 use super::{suite, workflow};
 use crate::text::shell;
 
-/// A script or a target with one of these in its name may run tests, unless it has one of the others.
+/// A script or a target with one of these in its name may run tests, unless it has one of the
+/// others.
 const OF_TESTS: [&str; 3] = ["test", "e2e", "integration"];
 const OF_OTHERS: [&str; 14] = [
     "bench", "browser", "build", "clean", "cov", "debug", "down", "latest", "lint", "load", "post",

@@ -83,7 +83,7 @@ fn read_in_shell(root: &Path, files: &[PathBuf], shell: &Variables) -> Result<Se
     let commands = jobs.map(|job| shell::command_line(&job.command)).collect();
     let source = Vec::from_iter(files.iter().map(|path| paths::relative(root, path))).join(" and ");
     let services = services.into_values().collect();
-    Ok(Setup { source, services, commands, omissions, ..Setup::default() })
+    Ok(Setup { source, files: files.to_vec(), services, commands, omissions, ..Setup::default() })
 }
 
 struct Reader<'a> {

@@ -44,8 +44,8 @@ struct Options<'a> {
     rest: &'a [String],
 }
 
-/// Adds the services of a call to the surroundings. Returns the commands that it runs in containers of the
-/// project, as if they ran in `root`.
+/// Adds the services of a call to the surroundings. Returns the commands that it runs in containers
+/// of the project, as if they ran in `root`.
 ///
 /// # Errors
 /// If a Compose file is malformed.
@@ -71,7 +71,7 @@ pub(super) fn apply(
     }
     let files = files(exec, &global);
     if !files.is_empty() && files != surroundings.compose.files {
-        surroundings.compose = Setup::of_compose(root, &files)?;
+        surroundings.compose = compose::read(root, &files)?;
     }
 
     let setup = &surroundings.compose;

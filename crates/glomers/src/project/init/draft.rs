@@ -89,13 +89,14 @@ impl Draft {
     /// Adds what the report of a failed run misses. Returns the change in words, or `None` if
     /// nothing is left to try.
     pub(crate) fn repair(&mut self, report: &str) -> Option<String> {
-        let repairs = [Self::add_data, Self::add_port, Self::rename_host, Self::avoid_socket];
+        let repairs = [Self::add_data, Self::add_port, Self::rename_host, Self::configure_client];
         repairs.iter().find_map(|repair| repair(self, report))
     }
 
-    /// A client without an address may look for a Unix socket, which can't lead to another host.
-    fn avoid_socket(&mut self, report: &str) -> Option<String> {
-        let is_missed = |it: &&Host| it.server.socket.iter().any(|name| report.contains(name));
+    /// A client's defaults, a Unix socket and the name of the user, don't work on a host.
+    fn configure_client(&mut self, report: &str) -> Option<String> {
+        let is_missed =
+            |it: &&Host| it.server.unconfigured_client.iter().any(|name| report.contains(name));
         let host = self.servers.hosts.iter().find(is_missed)?;
         let mut missing = host.server.client_variables.clone();
         missing.retain(|name, _| !self.environment.variables.contains_key(name));

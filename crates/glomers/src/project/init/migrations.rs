@@ -31,9 +31,11 @@ const SCHEMAS: [&str; 3] = ["schema.sql", "*/schema.sql", "*/init.sql"];
 const WRAPPERS: [&str; 6] =
     ["uv run ", "poetry run ", "pipenv run ", "pdm run ", "npx ", "pnpm exec "];
 /// The programs that only start a migration's tool, or only handle its files.
-const GO_BETWEENS: &str = "{sh,bash,dash,*.sh,env,make,just,task,npm*,npx*,pnpm,yarn,corepack,dotenv*,\
-    cross-env*,uv,poetry,pipenv,pdm,pyenv*,rbenv*,basename,cat,cp,dirname,echo,find,git,grep,ls,\
-    mkdir,mv,readlink,rm,sed,sort,test,xargs}";
+const GO_BETWEENS: [&str; 3] = [
+    "{sh,bash,dash,*.sh,env,just,make,sudo,task,xargs}",
+    "{corepack,cross-env*,dotenv*,npm*,npx*,pdm,pipenv,pnpm,poetry,pyenv*,rbenv*,uv,yarn}",
+    "{basename,cat,chmod,cp,dirname,find,git,grep,ls,mkdir,mv,readlink,rm,sed,sort,tar,wget,which}",
+];
 
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Migration {
@@ -91,7 +93,7 @@ pub(super) fn is_tool(layers: &[Layer<'_>]) -> bool {
     let Some(Layer { name, arguments, .. }) = layers.last() else { return false };
     let line = format!("{name} {}", arguments.join(" "));
     let loads_file = ["mariadb", "mysql", "psql"].contains(name) && line.contains(".sql");
-    loads_file || is_migration(&line) && !paths::matches(GO_BETWEENS, name)
+    loads_file || is_migration(&line) && !GO_BETWEENS.iter().any(|it| paths::matches(it, name))
 }
 
 /// The shell's line that repeats these calls in the test's `directory`, where the test has
@@ -135,7 +137,7 @@ fn is_migration(line: &str) -> bool {
         "prestart",
     ]) && !has(&[
         "install", "docker", "curl", "make", "down", "revert", "rollback", "undo", "generate",
-        "create", "echo",
+        "create", "echo", "sudo", "which",
     ])
 }
 

@@ -24,8 +24,8 @@ use crate::text::shell::quoted;
 /// The variable with the index of the step that has started a program.
 pub(super) const STEP: &str = "GLOMERS_STEP";
 const DOCKER: &str = "{docker,docker-compose,podman,podman-compose}";
-/// The commands that install, build or lint.
-const SKIPPED: [&str; 9] = [
+/// The commands that install, build or lint, and the runners that are not built in.
+const SKIPPED: [&str; 10] = [
     "{npm,pnpm,yarn,bun} {audit,ci,i,install}",
     "{bundle,gem,pdm,pip,pip3,pipenv,poetry,uv} {install,pip,sync}",
     "go {build,fmt,generate,get,install,mod,run,tool,vet}",
@@ -35,6 +35,7 @@ const SKIPPED: [&str; 9] = [
     "{black,flake8,isort,mypy,pylint,ruff}",
     "{golangci-lint,staticcheck}",
     "rubocop",
+    "{ava,cucumber*,cypress,ginkgo,gradle,gradlew,jasmine,karma,playwright,tap,tape}",
 ];
 /// A shell does not try to start a program that it can't find, so these have a stand-in.
 const STAND_INS: [&str; 15] = [

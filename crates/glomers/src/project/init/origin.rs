@@ -1,7 +1,7 @@
 //! Decides which values a draft may contain: those that come from a file which Git tracks.
 //!
-//! A value passes through interpolation, shells and build tools before `init` sees it. So its origin
-//! is found by looking for it in the texts that it can have come from.
+//! A value passes through interpolation, shells and build tools before `init` sees it. So its
+//! origin is found by looking for it in the texts that it can have come from.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -204,6 +204,11 @@ impl Recipe {
             let mut draft = self.draft(&suite, arguments, environment, migration.as_deref());
             draft.prepare = copies(&observation.copies, &self.files, &suite.directory);
             draft.guesses.extend(command.guess(exec));
+            if let Some(other) = &call.replaced {
+                draft
+                    .guesses
+                    .push(format!("that {} can run the tests of {other}", call.runner.name));
+            }
             draft.omissions.extend(foreign_environment(call, exec));
 
             let is_integration =

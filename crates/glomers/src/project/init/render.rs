@@ -188,8 +188,8 @@ impl<'a> Writer<'a> {
         self.key("migrate", r#"sh -c 'eval "$MIGRATION"'"#);
     }
 
-    /// Ends the table of the host `owner`. An env file does not override a default of a built-in, so
-    /// such a variable needs a reference.
+    /// Ends the table of the host `owner`. An env file does not override a default of a built-in,
+    /// so such a variable needs a reference.
     fn environment(
         &mut self,
         owner: &str,

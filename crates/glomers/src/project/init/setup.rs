@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 
 use glomers_workbench::internal::Variables;
 
-use super::compose;
 use super::hosts::{self, Host};
 use super::service::Service;
 
@@ -49,10 +48,6 @@ impl Step {
 impl Setup {
     pub(super) fn has_server(&self) -> bool {
         self.services.iter().any(|service| service.server().is_some())
-    }
-
-    pub(super) fn of_compose(root: &Path, files: &[PathBuf]) -> Result<Self, String> {
-        Ok(Self { files: files.to_vec(), ..compose::read(root, files)? })
     }
 }
 

@@ -130,7 +130,8 @@ fn only_committed_values_reach_the_cluster_file() {
         ("Makefile", &makefile.replace("example", "edited")),
         (
             "compose.override.yaml",
-            "services: {db: {environment: {MYSQL_PASSWORD: plum}}, cache: {command: --masterauth pear}}",
+            "services: {db: {environment: {MYSQL_PASSWORD: plum}},
+                cache: {command: --masterauth pear}}",
         ),
     ]);
     let line = r#"URL=mysql://root:dev_Password1@db/shop MAIL=sunflower KEY=edited

@@ -14,8 +14,9 @@ use crate::project::paths;
 use crate::project::runners::Runner;
 
 /// What shells, package managers and GitHub set for their own use, and what every host has.
-const OF_TOOLS: [&str; 7] = [
-    "{_,HOME,HOSTNAME,JAVA_HOME,LANG,LD_LIBRARY_PATH,OLDPWD,PATH,PWD,SHELL,SHLVL,TERM,USER,GLOMERS_*}",
+const OF_TOOLS: [&str; 8] = [
+    "{_,HOSTNAME,OLDPWD,PWD,SHELL,SHLVL,TERM,USER}",
+    "{GLOMERS_*,HOME,JAVA_HOME,LANG,LD_LIBRARY_PATH,PATH}",
     "{MAKE*,MFLAGS,TASK_*,GITHUB_{ENV,OUTPUT,PATH,WORKSPACE}}",
     "{npm_*,BERRY_*,COLOR,COREPACK_*,EDITOR,INIT_CWD,NODE,NODE_PATH,PNPM_*,PROJECT_CWD,YARN_*}",
     "{COVERAGE_*,HATCH_*,LC_CTYPE,PDM_*,PIP_*,PIPENV_*,POETRY_*,UV,UV_*,VIRTUAL_ENV*}",

@@ -1,4 +1,5 @@
-//! Runs the candidates of the drafts without faults, and keeps those that pass and reach a database.
+//! Runs the candidates of the drafts without faults, and keeps those that pass and reach a
+//! database.
 
 use std::collections::BTreeSet;
 use std::num::NonZero;

@@ -100,7 +100,8 @@ impl Scope<'_> {
         let mut scope = self.clone();
         scope.variables.extend(variables.clone());
 
-        // The rest of a script is of use even if one expression, such as a commit's hash, is unknown.
+        // The rest of a script is of use even if one expression, such as a commit's hash, is
+        // unknown.
         let known = |path: &[&str]| scope.lookup(path).or(Some(String::new()));
         let lines = text.replace("\\\n", " ");
         let lines =
