@@ -2,9 +2,12 @@
 // file, and reports the names in `tests` that select nothing.
 
 import { createRequire } from "node:module";
+import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const { reportMissing, selects } = createRequire(import.meta.url)("./glomers_selection.cjs");
+
+const FOLDER = dirname(fileURLToPath(import.meta.url));
 
 /**
  * @param {import("vitest").RunnerTask[]} tasks
@@ -25,8 +28,10 @@ export default class Reporter {
   /** @param {import("vitest/node").Vitest} vitest */
   onInit(vitest) {
     this.vitest = vitest;
-    for (const { config } of vitest.projects) {
-      config.setupFiles = [...config.setupFiles, fileURLToPath(new URL("glomers_vitest_setup.mjs", import.meta.url))];
+    for (const { config, vite } of vitest.projects) {
+      config.setupFiles = [...config.setupFiles, `${FOLDER}/glomers_vitest_setup.mjs`];
+      // For an environment such as jsdom, Vite serves only the files that are listed here.
+      vite?.config.server.fs.allow.push(FOLDER);
     }
     process.once("exit", (status) => status === 0 && this.checkNames());
   }
