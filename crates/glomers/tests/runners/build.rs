@@ -8,8 +8,8 @@ use nix::sys::signal::Signal;
 use crate::support::requirements::is_installed;
 use crate::support::{Sandbox, eventually, has_virtual_time, send};
 
-const HEAD: &str = "version = 4\n[host.db]\nrun = 'sh -c \"echo up; sleep 999\"'\nready.log = 'up'\n\
-                    [test]\ndirectory = '.'\n";
+const HEAD: &str = "version = 4\n[host.db]\nrun = 'sh -c \"echo up; sleep 999\"'\n\
+                    ready.log = 'up'\n[test]\ndirectory = '.'\n";
 const ONE_RUN: &str = "test --nemesis none --time-limit 1";
 
 fn project(test: &str) -> Option<Sandbox> {
