@@ -5,9 +5,10 @@
 //!   declares each `service`; `hosts`: the services that are built-in servers;
 //! - `command`: the commands that may run the tests; `observer`: the programs that one starts;
 //! - `call`: recognizes a runner among them, and sorts its arguments; `variables`: the same for its
-//!   environment; `docker`: reads the calls of Docker; `migrations`: those that create a schema;
+//!   environment; `docker`: reads the calls of Docker; `prelude`: repeats the earlier calls;
+//! - `migrations`: the ways to create a schema;
 //! - `suite`: the runner's files that may reach a database;
-//! - `recipe`: joins all that into drafts; `guesses`: further variables, if those fail;
+//! - `recipe`: joins all that into drafts; `guesses`: further drafts, if those fail;
 //! - `draft`: the result, which repairs itself from a run's errors;
 //! - `render`: its files; `origin`: which values may be committed with it.
 
@@ -21,6 +22,7 @@ mod hosts;
 mod migrations;
 mod observer;
 mod origin;
+mod prelude;
 mod recipe;
 mod render;
 mod service;

@@ -21,6 +21,8 @@ pub(crate) struct Draft {
     pub(super) environment: Environment,
     /// The command that copies the files which the tests expect.
     pub(super) prepare: Option<String>,
+    /// The same with the scripts that the project's command runs before the tests.
+    pub(super) further_preparation: Option<String>,
     /// The values for `tests`, the most promising first.
     pub(crate) candidates: Vec<String>,
     pub(crate) tests: Vec<String>,

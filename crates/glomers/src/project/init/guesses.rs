@@ -1,5 +1,5 @@
-//! The variables that tests may need although their command does not set them. Each guess is tried
-//! only if the tests don't work without it.
+//! What tests may need beyond the arguments and variables of their runner. Each guess is tried only
+//! if the tests don't work without it.
 
 use std::path::{Path, PathBuf};
 
@@ -15,6 +15,13 @@ use crate::project::{git, paths, servers};
 /// The files with the tests' variables, the most specific first.
 const ENV_FILES: [&str; 4] = [".env.test", ".env.testing", ".test.env", ".env"];
 const MAX_LISTED: usize = 4;
+
+/// A copy of a draft that first runs the project's own scripts, if its command has any.
+pub(super) fn scripts(draft: &Draft) -> Option<Draft> {
+    let mut draft = Draft { prepare: Some(draft.further_preparation.clone()?), ..draft.clone() };
+    draft.guesses.push("that the tests need the files which earlier scripts generate".to_owned());
+    Some(draft)
+}
 
 /// Copies of a draft, each with further variables.
 pub(super) fn environments(draft: &Draft, surroundings: &Surroundings) -> Vec<Draft> {

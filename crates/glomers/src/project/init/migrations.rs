@@ -3,12 +3,8 @@
 
 use std::path::Path;
 
-use glomers_workbench::internal::Variables;
-use glomers_world::internal::exec_filter::Exec;
-
 use super::call::Layer;
 use super::suite;
-use super::variables::is_of_tool;
 use crate::project::paths;
 use crate::text::shell;
 
@@ -83,9 +79,9 @@ pub(super) fn candidates(
     all
 }
 
-/// The words that Glomers itself puts into a migration's command.
+/// The words that Glomers itself puts into a command.
 pub(super) fn own_words() -> String {
-    TOOLS.map(|(_, line)| line).join(" ") + " sh -c cd npm run"
+    TOOLS.map(|(_, line)| line).join(" ") + " sh -c cd cp npm run"
 }
 
 /// Whether a command line is that of a tool which changes a schema.
@@ -94,35 +90,6 @@ pub(super) fn is_tool(layers: &[Layer<'_>]) -> bool {
     let line = format!("{name} {}", arguments.join(" "));
     let loads_file = ["mariadb", "mysql", "psql"].contains(name) && line.contains(".sql");
     loads_file || is_migration(&line) && !GO_BETWEENS.iter().any(|it| paths::matches(it, name))
-}
-
-/// The shell's line that repeats these calls in the test's `directory`, where the test has
-/// `variables`. `None` if there are none.
-pub(super) fn repeat(calls: &[Exec], directory: &Path, variables: &Variables) -> Option<String> {
-    // An address is often in a variable, and may have a password.
-    let word =
-        |word: &String| match variables.iter().find(|it| it.1 == word && word.contains("://")) {
-            Some((name, _)) => format!("\"${name}\""),
-            None => shell::quoted(word),
-        };
-    let line = |call: &Exec| {
-        let is_own = |(name, value): &(&String, &String)| {
-            !is_of_tool(name) && variables.get(*name) != Some(value)
-        };
-        let own = call.variables.iter().filter(is_own);
-        let mut words = Vec::from_iter(own.map(|(name, value)| format!("{name}={}", word(value))));
-        // The shell has found such a program in the `PATH`.
-        let name = call.program.file_name().filter(|_| call.program.is_absolute());
-        words.push(shell::quoted(&name.unwrap_or(call.program.as_os_str()).to_string_lossy()));
-        words.extend(call.arguments.iter().map(word));
-        match paths::relative(directory, &call.directory).as_str() {
-            "." => words.join(" "),
-            other => format!("(cd {} && {})", shell::quoted(other), words.join(" ")),
-        }
-    };
-    let mut lines = Vec::from_iter(calls.iter().map(line));
-    lines.dedup();
-    (!lines.is_empty()).then(|| lines.join(" && "))
 }
 
 fn is_migration(line: &str) -> bool {

@@ -89,6 +89,8 @@ pub(super) struct Observation {
     pub(super) runners: Vec<(Call, Exec)>,
     pub(super) docker: Vec<Exec>,
     pub(super) migrations: Vec<Exec>,
+    /// The calls of interpreters with a script.
+    pub(super) scripts: Vec<Exec>,
     /// The calls of `cp` and `mv`.
     pub(super) copies: Vec<Exec>,
     /// The project's files that it has used.
@@ -173,6 +175,9 @@ impl Observation {
             self.copies.push(exec);
             return Disposition::Run;
         } else if !layers.iter().any(is_skipped) {
+            if layers.len() > 1 {
+                self.scripts.push(exec);
+            }
             return Disposition::Run;
         }
         Disposition::Skip

@@ -15,13 +15,13 @@ use super::command::TestCommand;
 use super::draft::{Draft, Repairs, Servers};
 use super::observer::{Observation, Observer, shell_variables};
 use super::origin::Origins;
+use super::prelude::Prelude;
 use super::render::Files;
 use super::setup::Surroundings;
 use super::suite::Suite;
 use super::variables::{Environment, resolved};
 use super::{docker, guesses, hosts, migrations, workflow};
 use crate::project::{paths, runners, servers};
-use crate::text::shell;
 
 /// How many calls of runners are worth a try.
 const MAX_CALLS: usize = 3;
@@ -163,8 +163,9 @@ impl Recipe {
         if drafts.is_empty() {
             drafts.push(self.guessed_draft().ok_or_else(no_suite)?);
         }
-        let further = guesses::environments(&drafts[0], &self.surroundings);
-        drafts.extend(further);
+        let first = drafts[0].clone();
+        drafts.extend(guesses::scripts(&first));
+        drafts.extend(guesses::environments(&first, &self.surroundings));
         Ok(drafts)
     }
 
@@ -186,46 +187,56 @@ impl Recipe {
 
     fn observed_drafts(&self) -> Vec<Draft> {
         let Some((command, observation)) = &self.observed else { return Vec::new() };
-        let inherited = self.inherited(command, observation);
+        let calls = observation.runners.iter();
+        let mut ranked =
+            Vec::from_iter(calls.filter_map(|it| self.draft_of_call(command, observation, it)));
+        ranked.sort_by_key(|(rank, _)| Reverse(*rank));
 
-        let mut ranked = Vec::new();
-        for (call, exec) in &observation.runners {
-            let mut suite = Suite::new(call.runner, &exec.directory, &self.files);
-            let arguments = call.arguments(&|word| suite.is_selected_by(word));
-            suite.narrow(&arguments.operands);
-            if suite.is_empty() {
-                continue;
-            }
+        // Several scripts often start the runner in the same way.
+        let mut texts = BTreeSet::new();
+        let is_new = |draft: &Draft| {
+            texts.insert(Draft { guesses: Vec::new(), ..draft.clone() }.files("").cluster)
+        };
+        ranked.into_iter().map(|(_, draft)| draft).filter(is_new).take(MAX_CALLS).collect()
+    }
 
-            let mut environment =
-                Environment::observed(&exec.variables, &inherited, &observation.read);
-            environment.add_options(call, &arguments);
-            let migration = migration(observation, &inherited, &environment, &suite);
-            let mut draft = self.draft(&suite, arguments, environment, migration.as_deref());
-            draft.prepare = copies(&observation.copies, &self.files, &suite.directory);
-            draft.guesses.extend(command.guess(exec));
-            if let Some(other) = &call.replaced {
-                draft
-                    .guesses
-                    .push(format!("that {} can run the tests of {other}", call.runner.name));
-            }
-            draft.omissions.extend(foreign_environment(call, exec));
-
-            let is_integration =
-                |word: &String| INTEGRATION_WORDS.iter().any(|it| word.contains(it));
-            ranked
-                .push((Reverse((suite.score(), exec.arguments.iter().any(is_integration))), draft));
+    /// The draft, after how promising it is. `None` if the call runs none of the project's tests.
+    fn draft_of_call(
+        &self,
+        command: &TestCommand,
+        observation: &Observation,
+        (call, exec): &(Call, Exec),
+    ) -> Option<((i32, bool), Draft)> {
+        let mut suite = Suite::new(call.runner, &exec.directory, &self.files);
+        let arguments = call.arguments(&|word| suite.is_selected_by(word));
+        suite.narrow(&arguments.operands);
+        if suite.is_empty() {
+            return None;
         }
 
-        ranked.sort_by_key(|(rank, _)| *rank);
-        let mut texts = BTreeSet::new();
-        let drafts = ranked.into_iter().map(|(_, draft)| draft);
-        drafts
-            .filter(|draft| {
-                texts.insert(Draft { guesses: Vec::new(), ..draft.clone() }.files("").cluster)
-            })
-            .take(MAX_CALLS)
-            .collect()
+        let inherited = &self.inherited(command, observation);
+        let mut environment = Environment::observed(&exec.variables, inherited, &observation.read);
+        environment.add_options(call, &arguments);
+        let variables = resolved(&environment.files, &environment.variables);
+        let prelude = Prelude {
+            observation,
+            files: &self.files,
+            directory: &suite.directory,
+            variables,
+            inherited,
+        };
+
+        let mut draft = self.draft(&suite, arguments, environment, prelude.migration().as_deref());
+        (draft.prepare, draft.further_preparation) =
+            (prelude.copies(), prelude.copies_and_scripts());
+        draft.guesses.extend(command.guess(exec));
+        if let Some(other) = &call.replaced {
+            draft.guesses.push(format!("that {} can run the tests of {other}", call.runner.name));
+        }
+        draft.omissions.extend(foreign_environment(call, exec));
+
+        let is_integration = |word: &String| INTEGRATION_WORDS.iter().any(|it| word.contains(it));
+        Some(((suite.score(), exec.arguments.iter().any(is_integration)), draft))
     }
 
     /// The variables that a command has got from the shell, and that no draft needs.
@@ -281,6 +292,7 @@ impl Recipe {
             arguments,
             environment,
             prepare: None,
+            further_preparation: None,
             tests: candidates[..1].to_vec(),
             candidates,
             repeats: true,
@@ -331,39 +343,6 @@ impl Recipe {
         let typed = Vec::from_iter(shell_variables().into_values().chain(assignments.cloned()));
         Origins::new(&self.root, &Vec::from_iter(files), &own.join(" "), &typed.join(" "))
     }
-}
-
-/// The line that repeats the migrations of a command.
-fn migration(
-    observation: &Observation,
-    inherited: &Variables,
-    environment: &Environment,
-    suite: &Suite,
-) -> Option<String> {
-    let mut calls = observation.migrations.clone();
-    for call in &mut calls {
-        call.variables.retain(|name, value| inherited.get(name) != Some(value));
-    }
-    let variables = resolved(&environment.files, &environment.variables);
-    migrations::repeat(&calls, &suite.directory, &variables)
-}
-
-/// The command that repeats the copies of the project's files, such as `cp .env.example .env`.
-fn copies(calls: &[Exec], files: &[PathBuf], directory: &Path) -> Option<String> {
-    let mut lines = Vec::new();
-    for call in calls {
-        let operands = call.arguments.iter().filter(|word| !word.starts_with('-'));
-        let operands = Vec::from_iter(operands.map(|word| call.directory.join(word)));
-        let [source, target] = &operands[..] else { continue };
-        let is_hidden =
-            source.file_name().is_some_and(|it| it.as_encoded_bytes().starts_with(b"."));
-        if source.is_file() && (is_hidden || files.contains(source)) {
-            let [source, target] =
-                [source, target].map(|it| shell::quoted(&paths::relative(directory, it)));
-            lines.push(format!("cp {source} {target}"));
-        }
-    }
-    (!lines.is_empty()).then(|| migrations::as_command(&lines.join(" && ")))
 }
 
 /// The omission for a virtual environment of Python that a runner would not find.

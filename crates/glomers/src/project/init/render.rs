@@ -143,10 +143,10 @@ impl<'a> Writer<'a> {
         self.list("tests", &draft.tests);
         self.arguments(&draft.arguments.to_words(), &draft.directory);
         if let Some(command) = &draft.prepare {
-            self.key("prepare", command);
+            self.command("prepare", command);
         }
         if let Some((Migration::Command(command), _)) = &draft.repairs.migration {
-            self.migration(command);
+            self.command("migrate", command);
         }
         if !draft.repeats {
             self.line("repeat = false # A second execution fails on the first one's data.");
@@ -180,12 +180,13 @@ impl<'a> Writer<'a> {
         self.list("args", &words);
     }
 
-    fn migration(&mut self, command: &str) {
+    fn command(&mut self, key: &str, command: &str) {
         if self.is_committed(command) {
-            return self.key("migrate", command);
+            return self.key(key, command);
         }
-        self.private.insert("MIGRATION".to_owned(), command.to_owned());
-        self.key("migrate", r#"sh -c 'eval "$MIGRATION"'"#);
+        let name = format!("{}_COMMAND", key.to_uppercase());
+        self.key(key, &format!(r#"sh -c 'eval "${name}"'"#));
+        self.private.insert(name, command.to_owned());
     }
 
     /// Ends the table of the host `owner`. An env file does not override a default of a built-in,

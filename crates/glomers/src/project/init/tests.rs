@@ -228,6 +228,15 @@ fn what_precedes_the_runner_is_skipped_or_repeated() {
 }
 
 #[test]
+fn a_script_of_the_project_is_repeated_only_as_a_guess() {
+    let project = Project::new(&[REDIS, ("generate.js", "")]);
+    let lines = ["node /usr/bin/npm test", "/usr/bin/node ./generate.js lib", "go test"];
+    let drafts = project.observe(&[], &lines).drafts().unwrap();
+    assert_eq!(drafts[0].prepare, None);
+    assert_eq!(drafts[1].prepare.as_deref(), Some("node ./generate.js lib"));
+}
+
+#[test]
 fn the_calls_of_docker_decide_the_servers_and_the_command() {
     let compose = "services:
   db: {image: postgres}
