@@ -76,7 +76,7 @@ test:
 	@tests/run
 
 test-all:
-	@tests/run --include-ignored
+	@tests/run quick slow full
 
 challenges:
 	$(call compile,glomers $(SOLUTIONS))

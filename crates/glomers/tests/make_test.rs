@@ -14,6 +14,7 @@ const SKIPS: &str = r#"
 const IGNORED: &str = r#"
     #[test] #[ignore] fn is_slow() {}
     #[test] #[ignore] fn needs_tool() { requirements::is_installed("no-such-tool", "-V"); }
+    #[test] #[ignore = "full: needs luck"] fn is_statistical() {}
     mod roles { #[test] #[ignore] fn child_process_server() { panic!() } }
 "#;
 const NEEDS_TOOL: &str = r#"#[test] fn needs_tool() { requirements::is_installed("true", ""); }"#;
@@ -47,9 +48,13 @@ fn each_tier_counts_its_own_tests() {
     let sandbox = package(PASSES, &[PASSES, IGNORED].concat());
     let ended = run(&sandbox, "");
     assert_ends(&ended, 0, "3 passed, 0 failed, 0 skipped");
-    ended.expect_said(&[" s  sample.test\n", "`make test-all` runs 2 more"]);
-    assert_ends(&run(&sandbox, "--ignored"), 0, "1 passed, 0 failed, 1 skipped");
-    assert_ends(&run(&sandbox, "--include-ignored"), 0, "4 passed, 0 failed, 1 skipped");
+    ended.expect_said(&[
+        " s  quick  sample passes\n",
+        "Its budget is",
+        "`make test-all` runs 3 more",
+    ]);
+    assert_ends(&run(&sandbox, "slow"), 0, "1 passed, 0 failed, 1 skipped");
+    assert_ends(&run(&sandbox, "quick slow full"), 0, "5 passed, 0 failed, 1 skipped");
 }
 
 #[test]

@@ -22,7 +22,7 @@ fn busy() -> Simulation {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn every_seed_is_valid() {
     for simulation in [challenge(), busy()] {
         for outcome in simulation.sweep(seeds(50), EchoServer::router) {

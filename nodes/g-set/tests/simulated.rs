@@ -20,7 +20,7 @@ fn stressed(faults: &[&str]) -> Simulation {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn under_all_faults_every_seed_is_valid() {
     let stressed = stressed(&nemeses::all()).setting("repeated-adds", "0.2");
     for outcome in stressed.sweep(seeds(20), GSetServer::router) {
@@ -29,7 +29,7 @@ fn under_all_faults_every_seed_is_valid() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn every_node_answers_whatever_the_network_does() {
     let simulation =
         stressed(&nemeses::all_but(&["kill", "pause"])).availability(AvailabilityGoal::Total);

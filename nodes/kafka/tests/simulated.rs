@@ -68,7 +68,7 @@ fn a_log_on_two_nodes_with_few_messages() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_partition_changes_nothing() {
     let outcome = challenge(2).nemesis(&["partition"], Duration::from_secs(4)).run(Broker::router);
     assert_available(outcome.assert_valid());
@@ -76,13 +76,13 @@ fn a_partition_changes_nothing() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn maelstrom_agrees() {
     challenge(2).mode(Mode::Compat).run(Broker::router).assert_valid();
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn under_all_faults_every_seed_is_valid() {
     for seed in seeds(8) {
         let outcome = rough(&nemeses::all(), seed).run(Broker::router);
@@ -101,7 +101,7 @@ fn under_all_faults_every_seed_is_valid() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_consumer_group_skips_nothing() {
     for seed in seeds(8) {
         let simulation = rough(&nemeses::all_but(&["kill"]), seed).setting("sub-via", "subscribe");
@@ -110,7 +110,7 @@ fn a_consumer_group_skips_nothing() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn transactions_are_atomic() {
     for seed in seeds(8) {
         let simulation = rough(&nemeses::all_but(&["kill"]), seed).setting("max-txn-length", "4");
@@ -119,7 +119,7 @@ fn transactions_are_atomic() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn every_node_answers_whatever_the_network_does() {
     let faults = nemeses::all_but(&["kill", "pause"]);
     for seed in seeds(8) {

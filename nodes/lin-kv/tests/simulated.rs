@@ -67,13 +67,13 @@ fn registers_are_linearizable_under_partitions() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn registers_are_linearizable_under_pauses() {
     check(&under(&["pause"]));
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn registers_are_linearizable_on_a_bad_network() {
     check(&under(&["loss", "duplication", "reordering", "slow", "flaky", "one-way"]));
 }
@@ -90,13 +90,13 @@ fn a_leader_is_soon_found_when_the_faults_are_over() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn all_nodes_may_be_killed_at_once() {
     check(&killed(&["kill"], "all", KillStorage::Kept));
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn all_machines_may_lose_power_at_once() {
     check(&killed(&["kill", "partition"], "all,one", KillStorage::UnsyncedLost));
 }
@@ -107,13 +107,13 @@ fn writes_may_be_torn() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_node_may_lose_its_disk() {
     check(&killed(&["kill"], "one", KillStorage::Lost));
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn nodes_may_join_and_leave() {
     check(&under(&["membership"]));
     check(&killed(&["membership", "kill", "partition", "pause"], "one", KillStorage::UnsyncedLost));

@@ -24,7 +24,7 @@ fn every_mutant_is_found() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn the_originals_make_progress_and_raise_no_alarm() {
     let is_tried = |original: &&Subject| MUTANTS.iter().any(|mutant| mutant.node == original.node);
     for Subject { node, run, .. } in ORIGINALS.iter().filter(is_tried) {

@@ -27,7 +27,7 @@ fn under_all_faults_every_seed_is_valid() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn every_node_answers_whatever_the_network_does() {
     let simulation =
         stressed(&nemeses::all_but(&["kill", "pause"])).availability(AvailabilityGoal::Total);

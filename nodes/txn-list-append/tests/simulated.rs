@@ -51,7 +51,7 @@ fn transactions_are_strictly_serializable_under_partitions() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn transactions_are_strictly_serializable_on_a_bad_network() {
     // With kills, a duplicated request may reach a later life of its node.
     let faults = ["kill", "loss", "duplication", "reordering", "one-way"];
@@ -59,7 +59,7 @@ fn transactions_are_strictly_serializable_on_a_bad_network() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn nodes_without_a_past_read_the_history() {
     check_under(&["kill", "pause"], |cluster| cluster.time_limit(Duration::from_secs(15)));
 }

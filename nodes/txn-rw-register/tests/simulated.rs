@@ -68,7 +68,7 @@ fn part_a_one_node_is_totally_available_and_even_causal() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn part_b_two_nodes_are_read_uncommitted_and_totally_available_when_cut_off() {
     challenge(2, "read-uncommitted").run(TransactionServer::router).assert_valid();
     partitioned("read-uncommitted").run(TransactionServer::router).assert_valid();
@@ -82,7 +82,7 @@ fn part_c_two_nodes_are_read_committed_and_causal_when_cut_off() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn five_nodes_are_causal_whatever_the_network_does() {
     // Only a node that is killed forgets what its clients saw.
     let simulation = stressed(&nemeses::all_but(&["kill"]));
@@ -92,7 +92,7 @@ fn five_nodes_are_causal_whatever_the_network_does() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn under_all_faults_read_committed_and_atomic_visibility_hold() {
     for outcome in stressed(&nemeses::all()).sweep(seeds(20), TransactionServer::router) {
         assert_level(

@@ -161,7 +161,7 @@ fn every_anomaly_is_explained() {
 }
 
 #[test]
-#[ignore = "needs Go and Python"]
+#[ignore = "full: needs Go and Python"]
 fn every_command_does_what_the_page_says() {
     if !has_virtual_time()
         || !is_installed("python3", "--version")
@@ -177,7 +177,7 @@ fn every_command_does_what_the_page_says() {
 }
 
 #[test]
-#[ignore = "needs etcd and Python"]
+#[ignore = "full: needs etcd and Python"]
 fn every_command_on_real_servers_does_what_the_page_says() {
     if has_virtual_time()
         && is_installed("python3", "--version")
@@ -189,7 +189,7 @@ fn every_command_on_real_servers_does_what_the_page_says() {
 }
 
 #[test]
-#[ignore = "needs PostgreSQL and Python"]
+#[ignore = "full: needs PostgreSQL and Python"]
 fn every_command_on_the_wallet_does_what_the_page_says() {
     if has_virtual_time()
         && is_installed("python3", "-cimport psycopg2, pytest")
@@ -201,7 +201,7 @@ fn every_command_on_the_wallet_does_what_the_page_says() {
 }
 
 #[test]
-#[ignore = "needs Redis and Python"]
+#[ignore = "full: needs Redis and Python"]
 fn every_command_on_the_backup_does_what_the_page_says() {
     if has_virtual_time()
         && is_installed("python3", "--version")

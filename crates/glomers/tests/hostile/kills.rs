@@ -11,7 +11,7 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 
 use crate::support::server::Server;
-use crate::support::{Sandbox, eventually_within, program, send};
+use crate::support::{Sandbox, eventually, eventually_within, program, send};
 
 /// The hostile kinds that are run in turn. Their child processes are hard to find.
 const KINDS: [&str; 4] =
@@ -58,7 +58,7 @@ fn a_workbench_that_is_killed_leaves_no_process_and_a_directory_that_opens() {
     assert!(pages.iter().all(|head| head.starts_with("HTTP/1.1 200")), "{pages:?}");
     send(&server.child, Signal::SIGINT);
     let has_ended = || matches!(server.child.try_wait(), Ok(Some(_)));
-    assert!(eventually_within(Duration::from_secs(10), has_ended), "Ctrl-C did not end the server");
+    assert!(eventually(has_ended), "Ctrl-C did not end the server");
 }
 
 fn kill_a_run(sandbox: &Sandbox, node_kind: &str, moment_ms: u64) {

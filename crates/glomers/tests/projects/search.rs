@@ -2,12 +2,11 @@
 
 use std::fs;
 use std::process::Command;
-use std::time::Duration;
 
 use nix::sys::signal::Signal;
 
 use super::{can_try, compile_with_libraries, new_project};
-use crate::support::{Sandbox, eventually_within, has_virtual_time, program, send};
+use crate::support::{Sandbox, eventually, has_virtual_time, program, send};
 
 /// Writes a starter with a mistake in one file, and returns the path of that file.
 fn plant(sandbox: &Sandbox, challenge: &str, file: &str, right: &str, wrong: &str) -> String {
@@ -232,7 +231,7 @@ fn an_interrupted_search_still_reports_the_official_test() {
     sandbox.write_program("node", &script);
     let child =
         sandbox.command("challenge 7a ./node --virtual --seed 1").spawn().expect("it starts");
-    assert!(eventually_within(Duration::from_secs(300), || searching.exists()));
+    assert!(eventually(|| searching.exists()));
     send(&child, Signal::SIGINT);
     sandbox.wait(child).expect_code(130).expect_said(&["passes the official test", "interrupted"]);
 }

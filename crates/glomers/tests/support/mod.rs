@@ -224,7 +224,7 @@ impl Sandbox {
     /// this sandbox's mark, and those that have lost it and their parents.
     pub(crate) fn what_is_left(&self) -> Option<String> {
         let mut left = Vec::new();
-        let is_clean = eventually(|| {
+        let is_clean = eventually_within(Duration::from_secs(10), || {
             left = self.marked_processes();
             left.extend(adopted_processes());
             left.is_empty()
@@ -234,6 +234,17 @@ impl Sandbox {
             format!("{process} ({})", String::from_utf8_lossy(&line).replace('\0', " "))
         };
         (!is_clean).then(|| left.iter().map(command_line).collect::<Vec<_>>().join(", "))
+    }
+}
+
+/// A test that fails while its command runs must not leave it running.
+impl Drop for Sandbox {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            for process in self.marked_processes() {
+                let _ = kill(Pid::from_raw(process), Signal::SIGKILL);
+            }
+        }
     }
 }
 
@@ -334,9 +345,9 @@ pub(crate) fn send(workbench: &Child, signal: Signal) {
     kill(Pid::from_raw(workbench.id().cast_signed()), signal).expect("it runs");
 }
 
-/// Waits until something holds, for at most ten seconds.
+/// Waits until something holds. Even on a busy machine, only a hang reaches the limit.
 pub(crate) fn eventually(holds: impl FnMut() -> bool) -> bool {
-    eventually_within(Duration::from_secs(10), holds)
+    eventually_within(Duration::from_secs(300), holds)
 }
 
 /// Waits until a condition holds, for at most `limit`.

@@ -48,13 +48,20 @@ impl From<CommandError> for Violation {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn no_variation_of_a_suite_causes_a_wrong_verdict() {
     let Some(bank) = Program::compile("bank") else { return };
     let seeds = cases::numbers(DEFAULT_SEEDS.end);
     let passes = seeds::check_each(&bank, seeds.clone(), Scenario::generate, check);
     let has_kept = passes.contains(&Pass::BugIsInvalidAndKept);
     assert!(has_kept || seeds != DEFAULT_SEEDS, "no seed has checked a regression test");
+}
+
+#[test]
+#[ignore = "takes long"]
+fn the_first_variation_causes_no_wrong_verdict() {
+    let Some(bank) = Program::compile("bank") else { return };
+    seeds::check_each(&bank, 0..1, Scenario::generate, check);
 }
 
 fn check(project: &Project, scenario: &Scenario) -> Result<Pass, Violation> {

@@ -50,14 +50,14 @@ impl From<CommandError> for Violation {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn each_bug_has_a_row_that_hides_no_other_bug() {
     check_seeds(Store::Builtin, ROUND as u64);
 }
 
 /// The first seed has TLS.
 #[test]
-#[ignore = "needs PostgreSQL, OpenSSL and Python"]
+#[ignore = "full: needs PostgreSQL, OpenSSL and Python"]
 fn each_bug_has_a_row_on_postgresql() {
     check_seeds(Store::PostgreSql, 1);
 }
