@@ -18,7 +18,7 @@ pub(super) fn committed_text(root: &Path, file: &Path) -> Option<String> {
     git(root, &["cat-file", "blob", &format!(":./{}", paths::relative(root, file))], "")
 }
 
-/// Those of the values that are in any committed file of the repository.
+/// Those of the values that any committed file of the repository has, other than within a word.
 pub(crate) fn committed<'a>(
     folder: &Path,
     values: impl IntoIterator<Item = &'a str>,
@@ -31,7 +31,7 @@ pub(crate) fn committed<'a>(
     }
 
     // The values go through the input, since other users can see a command line.
-    let search = ["grep", "--cached", "--no-color", "-IFho", "-f", "-", "--", ":/"];
+    let search = ["grep", "--cached", "--no-color", "-IFhow", "-f", "-", "--", ":/"];
     let found = git(folder, &search, &patterns).unwrap_or_default();
     values.retain(|value| value.lines().all(|line| found.contains(line)));
     values

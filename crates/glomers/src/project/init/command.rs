@@ -34,8 +34,12 @@ pub(super) struct TestCommand {
 }
 
 impl TestCommand {
+    /// A whole line may be in quotes, as in `glomers init -- "make db && pytest"`.
     pub(super) fn typed(root: &Path, words: &[String]) -> Self {
-        let line = shell::command_line(words);
+        let line = match words {
+            [line] if line.contains(' ') && !root.join(line).exists() => line.clone(),
+            _ => shell::command_line(words),
+        };
         Self {
             title: "your command".to_owned(),
             steps: vec![Step::new(root, line)],
