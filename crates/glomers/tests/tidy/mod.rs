@@ -1,7 +1,6 @@
 //! Rules for the whole repository that can be checked from its files.
 
 mod builds;
-mod hidden;
 mod journal;
 mod modules;
 mod revisions;

@@ -57,8 +57,7 @@ const RELEASED: &[&str] = &[
 const FOLDERS: [&str; 7] = ["bench", "crates", "docs", "nodes", "packaging", "playground", "tests"];
 
 /// Folders and files that are generated, or that quote earlier versions.
-const EXEMPT: [&str; 6] =
-    ["target", "node_modules", "tests/api", "released", "released.rs", "tidy/wording.rs"];
+const EXEMPT: [&str; 5] = ["target", "node_modules", "released", "released.rs", "tidy/wording.rs"];
 
 const EXTENSIONS: [&str; 14] = [
     "rs", "md", "py", "js", "mjs", "ts", "go", "java", "toml", "html", "txt", "yml", "patch",
