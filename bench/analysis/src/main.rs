@@ -10,7 +10,7 @@ use anyhow::{Result, ensure};
 use comfy_table::{Table, presets};
 use glomers_check::{Mode, Validity};
 use glomers_workbench::plan::{Plan, numbered_nodes};
-use glomers_workbench::run::{Lateness, registry};
+use glomers_workbench::run::{CheckedPlan, Lateness, registry};
 use glomers_workbench::verdict::{Analysis, RunFacts};
 use glomers_workbench::workloads::clients::ReplyLog;
 use glomers_workbench::{Outcome, Simulation};
@@ -90,7 +90,7 @@ fn analyze(workload: &str, outcome: &Outcome) -> Result<(Duration, Duration)> {
         let setting = registry::find_setting("consistency-models", &plan)?;
         plan.settings.set(setting, "read-committed").map_err(anyhow::Error::msg)?;
     }
-    let mut analysis = Analysis::new(&plan, Mode::Strict);
+    let mut analysis = Analysis::of(&CheckedPlan::new(plan)?, Mode::Strict);
     let begin = Instant::now();
     for operation in &outcome.history {
         analysis.observe(operation);

@@ -10,7 +10,8 @@ use std::time::Duration;
 
 use criterion::{BenchmarkId, Criterion, Throughput};
 use glomers_node::protocol::init::Init;
-use glomers_node::{CoreOptions, Node, NodeCore, NodeId, Random, Router, RpcError, messages};
+use glomers_node::sans_io::{CoreOptions, NodeCore};
+use glomers_node::{Node, NodeId, Random, Router, RpcError, messages};
 use glomers_world::{ClockKind, HostIndex, HostRole, Journal, ProcessSpec, World, WorldOptions};
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;

@@ -2,9 +2,8 @@
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use glomers_node::protocol::{Envelope, Header};
-use glomers_node::{
-    CoreOptions, Input, Node, NodeCore, Outputs, Random, RawValue, Router, RpcError, Time, messages,
-};
+use glomers_node::sans_io::{CoreOptions, Input, NodeCore, Outputs};
+use glomers_node::{Node, Random, RawValue, Router, RpcError, Time, messages};
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Serialize, Deserialize)]

@@ -200,23 +200,13 @@ impl Svg {
 
     /// Returns the SVG file for browsers, including the colors for dark mode.
     pub fn finish(&self) -> String {
-        self.file("prefers-color-scheme: dark")
-    }
-
-    #[doc(hidden)]
-    pub fn finish_light(&self) -> String {
-        self.file("not all")
-    }
-
-    /// Returns the SVG file, with dark colors when the media query `is_dark` matches.
-    fn file(&self, is_dark: &str) -> String {
         let ([width, height], title) = (self.size.map(Number), Escaped(&self.title));
         let mut file = format!(
             "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{width}\" height=\"{height}\" \
              viewBox=\"0 0 {width} {height}\" font-family=\"{FONT_FAMILY}\" role=\"img\" \
              aria-label=\"{title}\">\n\
              <title>{title}</title>\n\
-             <style>@media ({is_dark}) {{"
+             <style>@media (prefers-color-scheme: dark) {{"
         );
         let inks: BTreeSet<Ink> = self.parts.iter().flat_map(Part::inks).collect();
         for (class, color) in inks.into_iter().map(|ink| (ink.class(), ink.dark())) {

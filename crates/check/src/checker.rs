@@ -30,7 +30,6 @@ pub trait Checker {
 
     /// The missing invocation of a completed operation, if the verdict depends on it. A new checker
     /// that observes this entry before all others can give a more definite verdict.
-    #[doc(hidden)]
     fn missing_beginning(&self) -> Option<&Operation> {
         None
     }

@@ -199,7 +199,6 @@ impl fmt::Display for Format {
 }
 
 /// A warning about a line that a reader skipped.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Note {
     /// The line number, from 1.

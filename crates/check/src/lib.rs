@@ -40,7 +40,6 @@
 
 pub mod edn;
 pub mod formats;
-#[doc(hidden)]
 pub mod internal;
 pub mod linear;
 pub mod registry;
@@ -70,7 +69,6 @@ mod per_key;
 mod pn_counter;
 mod quantile;
 mod reduce;
-mod released;
 mod run_options;
 mod scope;
 mod set_full;
@@ -86,43 +84,32 @@ mod weak_isolation;
 mod well_formed;
 mod wording;
 
-pub use checker::{Checker, Mode, check};
+pub use availability::{Availability, AvailabilityGoal};
+pub use bank::Bank;
+pub use checker::{Checker, Compared, Guarded, Mode, check, upstream_sentence};
+pub use chronology::{Chronology, Sorted};
+pub use comments::Comments;
+pub use counter::Counter;
+pub use echo::Echo;
+pub use exceptions::Exceptions;
 pub use formats::HistoryError;
-pub use history::History;
+pub use history::{History, Pairing};
 pub use interrupt::Interrupt;
+pub use kafka::Kafka;
+pub use long_fork::LongFork;
 pub use name::Name;
-pub use operation::{Operation, OperationKind, Process};
-pub use value::Value;
-pub use verdict::{Finding, FindingKind, RemarkKind, Validity, Verdict};
-/// For the workbench, and for programs that name a checker by its type rather than in the
-/// [`registry`].
-#[doc(hidden)]
-pub use {
-    availability::{Availability, AvailabilityGoal},
-    bank::Bank,
-    checker::{Compared, Guarded, upstream_sentence},
-    chronology::{Chronology, Sorted},
-    comments::Comments,
-    counter::Counter,
-    echo::Echo,
-    exceptions::Exceptions,
-    history::Pairing,
-    kafka::Kafka,
-    long_fork::LongFork,
-    operation::REFUSALS,
-    pn_counter::PnCounter,
-    quantile::{at_quantile, nearest_rank},
-    released::{Composition, HistoryReader},
-    run_options::RunOptions,
-    set_full::SetFull,
-    stats::{Stats, is_meant_to_succeed},
-    unique_ids::UniqueIds,
-    unordered_queue::{TotalQueue, UnorderedQueue},
-    value::{JsonError, MAX_DEPTH, Number},
-    verdict::{Pen, Piece, Subject, Text},
-    weak_isolation::WeakIsolation,
-    well_formed::{Malformed, Requirement},
-};
+pub use operation::{Operation, OperationKind, Process, REFUSALS};
+pub use pn_counter::PnCounter;
+pub use quantile::{at_quantile, nearest_rank};
+pub use run_options::RunOptions;
+pub use set_full::SetFull;
+pub use stats::{Stats, is_meant_to_succeed};
+pub use unique_ids::UniqueIds;
+pub use unordered_queue::{TotalQueue, UnorderedQueue};
+pub use value::{JsonError, MAX_DEPTH, Number, Value};
+pub use verdict::{Finding, FindingKind, Pen, Piece, RemarkKind, Subject, Text, Validity, Verdict};
+pub use weak_isolation::WeakIsolation;
+pub use well_formed::{Malformed, Requirement};
 
 /// The README's examples are tests.
 #[cfg(doctest)]

@@ -41,7 +41,6 @@
 //! components in parallel, `witness` selects the operations to cite, `explain` produces the
 //! findings, and `maelstrom` produces Maelstrom's results.
 
-#[doc(hidden)]
 pub mod models;
 
 mod antichain;
@@ -58,7 +57,6 @@ mod depth_first;
 mod distinct;
 mod explain;
 mod finish;
-mod former_hints;
 mod frontier;
 mod hints;
 mod maelstrom;
@@ -76,15 +74,10 @@ mod witness;
 
 pub use budget::Budget;
 pub use calls::{Calls, Linearized, Misuse, Specification, TypedCall, Violation};
-pub use model::Effect;
+pub use checker::Linearizability;
+pub use distinct::{DistinctAction, DistinctRegister, WrittenTwice};
+pub use hints::assert_hints;
+pub use model::{Call, Effect, Model, Unsuitable};
+pub use models::RegisterAction;
+pub use monitor::{Monitor, Timed};
 pub use possible::PossibleStates;
-/// The checker behind the registry, and models for it.
-#[doc(hidden)]
-pub use {
-    checker::Linearizability,
-    distinct::{DistinctAction, DistinctRegister, WrittenTwice},
-    hints::assert_hints,
-    model::{Call, Model, Unsuitable},
-    models::RegisterAction,
-    monitor::{Monitor, Timed},
-};

@@ -13,6 +13,9 @@ use crate::{
     Checker, Finding, FindingKind, Mode, Operation, Requirement, Validity, Value, Verdict, text,
 };
 
+/// The number of keys per read, which [`Mode::Compat`] enforces.
+const GROUP_SIZE: usize = 2;
+
 /// Checks that all reads agree on one order of the writes. The simplest violation is a long fork:
 /// one read sees write A but not B, and another sees B but not A.
 ///
@@ -23,15 +26,14 @@ use crate::{
 ///
 /// In strict mode the transactions are checked as [registers](RwRegister) under snapshot isolation.
 /// [`Mode::Compat`] follows Jepsen's `long-fork`: it compares only reads of exactly the same keys
-/// and trusts every value. Its verdict is unknown if a read has more or fewer keys than
-/// [`LongFork::with_group_size`] says, or if reads show different values for one key. In both
-/// modes, a second write to a key makes the verdict unknown.
+/// and trusts every value. Its verdict is unknown if a read does not have exactly two keys, or if
+/// reads show different values for one key. In both modes, a second write to a key makes the
+/// verdict unknown.
 ///
 /// Source and result keys: `jepsen.tests.long-fork`. One fork is reported for each pair of keys.
 #[derive(Debug)]
 pub struct LongFork {
     mode: Mode,
-    group_size: usize,
     registers: Box<RwRegister>,
     written: FxHashSet<Value>,
     /// The first write to a key that was already written.
@@ -58,19 +60,11 @@ impl LongFork {
     pub fn new(mode: Mode) -> Self {
         Self {
             mode,
-            group_size: 2,
             registers: snapshot_isolation(),
             written: FxHashSet::default(),
             rewritten: None,
             reads: Vec::new(),
         }
-    }
-
-    /// Sets the number of keys per read, which [`Mode::Compat`] enforces.
-    #[must_use]
-    pub fn with_group_size(mut self, key_count: usize) -> Self {
-        self.group_size = key_count;
-        self
     }
 
     /// One fork for each pair of keys that has any, in key order. With `within_groups`, only reads
@@ -111,8 +105,8 @@ impl LongFork {
 
     /// Why Jepsen's checker would give up, if it would.
     fn illegal(&self) -> Option<String> {
-        if let Some(read) = self.reads.iter().find(|read| read.keys.len() != self.group_size) {
-            let (count, size) = (read.keys.len(), self.group_size);
+        if let Some(read) = self.reads.iter().find(|read| read.keys.len() != GROUP_SIZE) {
+            let (count, size) = (read.keys.len(), GROUP_SIZE);
             return Some(format!(
                 "Operation {} reads {}, but Jepsen's checker expects {size}.",
                 read.at.index,

@@ -61,7 +61,6 @@ pub enum Process {
 
 impl Operation {
     /// The client's name or number in the file from which the entry was read.
-    #[doc(hidden)]
     pub fn client_name(&self) -> String {
         let Some(name) = self.get("process-name") else { return self.process.to_string() };
         name.as_keyword().or_else(|| name.as_str()).map_or_else(|| name.to_string(), str::to_owned)
@@ -150,8 +149,16 @@ impl Operation {
         self.error.as_ref().and_then(Value::as_keyword) == Some("net-timeout")
     }
 
+    /// Replaces `edn` and `text` with the entry's lines of `history.edn` and `history.txt`, without
+    /// their newlines.
+    pub fn history_lines(&self, edn: &mut String, text: &mut String) {
+        edn.clear();
+        text.clear();
+        let written = self.write_edn(edn).and_then(|()| self.write_text(text));
+        written.expect("writing to a string cannot fail");
+    }
+
     /// The last line of the exception's message, if the client gave up on an unusable reply.
-    #[doc(hidden)]
     pub fn exception(&self) -> Option<&str> {
         let exception = self.get("exception")?.get("via")?.as_sequence()?.first()?;
         let line =

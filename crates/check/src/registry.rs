@@ -49,7 +49,7 @@ pub struct Entry {
     is_single: bool,
     /// Whether its values are transactions. Their steps name the objects, so a field `key` does
     /// not, and only pairs split the history.
-    pub(crate) has_steps: bool,
+    pub has_steps: bool,
     /// Whether it knows nothing about keys, so that each key needs its own checker.
     needs_split: bool,
     /// What a history must have tested to be valid.
@@ -83,7 +83,6 @@ impl Entry {
     }
 
     /// Whether it checks that each key is a linearizable object.
-    #[doc(hidden)]
     pub fn is_linear(&self) -> bool {
         self.takes_keys && !self.needs_split && !self.has_steps
     }
@@ -108,6 +107,16 @@ impl Entry {
         };
         let checker = Guarded::new(checker).within(scope);
         if options.mode == Mode::Strict { checker.requiring(self.coverage) } else { checker }
+    }
+
+    /// Like [`build`](Self::build), for a run, which has its own rules for too few successes.
+    pub fn build_for_run(&self, options: &CheckOptions) -> Guarded {
+        self.build(options).requiring(Required::Nothing)
+    }
+
+    /// Adds the rule for too few successes that [`build_for_run`](Self::build_for_run) omits.
+    pub fn require_coverage(&self, checker: Guarded) -> Guarded {
+        checker.requiring(self.coverage)
     }
 }
 
@@ -360,7 +369,7 @@ static ENTRIES: [Entry; 27] = [
 ];
 
 /// The checker `register`, for a recorder that reports a missing value as the initial one.
-pub(crate) static ZEROED_REGISTER: Entry =
+pub static ZEROED_REGISTER: Entry =
     entry("register", &[Takes::Keys, Takes::Initial], "", |options| {
         linear(Builtin::Register(Register::zeroed(options.initial.clone())), options)
     });
@@ -422,7 +431,6 @@ pub fn find(name: &str) -> Option<&'static Entry> {
 ///
 /// # Panics
 /// If there is no such checker.
-#[doc(hidden)]
 pub const fn named(name: &str) -> &'static Entry {
     let mut index = 0;
     while index < ALL.len() {

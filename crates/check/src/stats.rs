@@ -36,7 +36,6 @@ pub struct Stats {
 
 /// Whether operations of this function are meant to succeed. Two Kafka functions always end unknown
 /// by design: one crashes the client, and one fetches debug information.
-#[doc(hidden)]
 pub fn is_meant_to_succeed(f: &str) -> bool {
     !matches!(f, "crash" | "debug-topic-partitions")
 }

@@ -334,32 +334,21 @@ mod transactions;
 mod typed;
 mod updates;
 mod version_search;
-#[doc(hidden)]
 pub mod weak;
 
 pub(crate) use component::Edge;
 pub(crate) use cycle::{Cycle, Scope as Order};
-pub use model::Model;
+pub use drawing::draw_cycle;
+pub use initial::InitialTransaction;
+pub use list_append::ListAppend;
+pub use model::{Boundary, Model, UnknownModel};
+pub use options::Options;
+pub use relation::Relation;
 pub(crate) use report::{Case, Cases};
-pub use rw_register::VersionOrders;
+pub use rw_register::{RwRegister, UnknownVersionOrder, VersionOrders};
 pub(crate) use search::cycles as dependency_cycles;
 pub(crate) use transactions::Span;
-pub use typed::{Isolation, ListStep, Occurrence, RegisterStep, Transactions};
-#[doc(hidden)]
-pub use {
-    drawing::draw_cycle,
-    initial::InitialTransaction,
-    list_append::ListAppend,
-    model::{Boundary, UnknownModel},
-    options::Options,
-    relation::Relation,
-    rw_register::{RwRegister, UnknownVersionOrder},
-    typed::Step,
-};
+pub use typed::{Isolation, ListStep, Occurrence, RegisterStep, Step, Transactions};
 
-pub use crate::anomaly::Anomaly;
-#[doc(hidden)]
-pub use crate::anomaly::UnknownAnomaly;
-pub(crate) use crate::anomaly::set::Member as SetMember;
-#[doc(hidden)]
 pub use crate::anomaly::set::Set;
+pub use crate::anomaly::{Anomaly, UnknownAnomaly};

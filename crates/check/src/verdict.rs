@@ -89,7 +89,6 @@ impl fmt::Display for Validity {
 /// One fact for the user, in one sentence.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Finding {
-    // Every field is public, so that `Finding { sentence, ..finding }` compiles in other crates.
     /// The stored name of the [kind](Finding::kind()). Failures are grouped by it. `None` for a
     /// remark, which is not a reason for the verdict by itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -99,7 +98,6 @@ pub struct Finding {
     pub sentence: String,
     /// The same sentence in pieces, unless it is plain.
     #[serde(default, skip_serializing_if = "Text::is_plain")]
-    #[doc(hidden)]
     pub pieces: Text,
     /// The indices of the operations that the sentence is about. Either entry of an operation
     /// stands for both. For a violation, they are a witness: they are invalid on their own, and
@@ -128,7 +126,6 @@ pub struct Finding {
     pub errors: Vec<String>,
     /// The verdict that a remark of the kind [`RemarkKind::Upstream`] reports.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub upstream: Option<Validity>,
 }
 
@@ -341,7 +338,6 @@ impl Verdict {
     }
 
     /// Gives the findings' clients another number, and another label such as `client bob`.
-    #[doc(hidden)]
     pub fn rename_clients(&mut self, renamed: &dyn Fn(u64) -> Option<(u64, String)>) {
         self.replace_pieces(&|piece| {
             let Piece::Client { client, text } = piece else { return None };

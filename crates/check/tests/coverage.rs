@@ -60,8 +60,5 @@ fn compat_mode_and_runs_keep_maelstroms_verdict() {
         [Mode::Strict, Mode::Compat].map(|mode| CheckOptions { mode, ..CheckOptions::default() });
     assert_eq!(check(&history, register.build(&strict)).validity, Validity::Unknown);
     assert_eq!(check(&history, register.build(&compat)).validity, Validity::Valid);
-    assert_eq!(
-        check(&history, glomers_check::internal::build_for_run(register, &strict)).validity,
-        Validity::Valid
-    );
+    assert_eq!(check(&history, register.build_for_run(&strict)).validity, Validity::Valid);
 }

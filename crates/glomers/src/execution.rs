@@ -39,12 +39,11 @@ use glomers_check::{Finding, Mode, RemarkKind, Validity, edn};
 use glomers_node::Time;
 use glomers_workbench::executor::{Cancel, ExecuteError, Job};
 use glomers_workbench::internal::{
-    add_source_lines, explain_shrunk, judge_replay, project_root, run_experiment_with, run_until,
-    secrets,
+    add_source_lines, explain_shrunk, judge_replay, project_root, run_experiment_with, secrets,
 };
 use glomers_workbench::run::{CheckedPlan, Ended, RunError, Runner};
 use glomers_workbench::verdict::{self, Conclusion, Warning, WarningKind};
-use glomers_world::internal::{CallLog, Secrets, surroundings};
+use glomers_world::internal::{CallLog, Secrets};
 use glomers_world::{ClockKind, Journal, World};
 
 use self::history::HistoryFollower;
@@ -242,8 +241,9 @@ fn in_new_directory(
 ) -> Result<Report, TestError> {
     let plan = request.plan;
     let directory = RunDirectory::create(request.store, &plan.workload, clock::time_of_day())?;
-    let mut file = RunFile::new(&directory, plan, request.clock, request.program, request.argv);
-    file.write(&directory, request.mode)?;
+    let mut file =
+        RunFile::new(&directory, plan, request.clock, request.mode, request.program, request.argv);
+    file.write(&directory)?;
     if let Some(workload) = &plan.workload_file {
         directory.write(files::WORKLOAD, workload.text())?;
     }
@@ -252,7 +252,7 @@ fn in_new_directory(
     if let Err(error) = &result {
         file.fail(error.to_string());
         // On a full disk this fails too; the run then looks as if the workbench had ended early.
-        let _ = file.write(&directory, request.mode);
+        let _ = file.write(&directory);
     }
     result
 }
@@ -354,7 +354,7 @@ fn write_results(
     directory.write(files::RESULTS_EDN, format!("{}\n", edn::pretty(&conclusion.results)))?;
     directory.write(files::RESULTS_JSON, format!("{}\n", conclusion.results.to_json_pretty()))?;
     file.conclude(&conclusion);
-    file.write(directory, request.mode)?;
+    file.write(directory)?;
     if let Err(error) = publish::write_reports(directory, &conclusion, history, plan, request.mode)
     {
         problems.push(format!("the reports are incomplete: {error}"));
@@ -445,7 +445,7 @@ fn run_nodes(
     let plan = request.plan;
     let journal = Journal::to_file(&directory.file(files::JOURNAL))?;
     let mut world = World::new(plan.world_options(request.clock), journal);
-    surroundings(&mut world).call_log = call_log.cloned();
+    world.surroundings().call_log = call_log.cloned();
     recorder.watch_messages(&mut world, request);
     if plan.has_tcp() {
         timeline::capture(&mut world, directory.path());
@@ -462,7 +462,7 @@ fn run_nodes(
     let _wake = signals::Wake::on_signal(&mut world);
     let mut runner = Runner::of(plan, request.mode, world, hosting, recorder, signal);
     if let Some(cancel) = cancel {
-        runner = run_until(runner, cancel);
+        runner = runner.until(cancel, None);
     }
     let ended = runner.run()?;
     // The nodes still run, and have their files open.

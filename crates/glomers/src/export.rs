@@ -38,7 +38,7 @@ pub enum Target {
     Otlp,
 }
 
-/// The values of `--to`. [`Target`] is released, so it can't get further variants.
+/// The values of `--to`: a trace of the journal, or the captured traffic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Tool {
     Trace(Target),
@@ -63,7 +63,6 @@ impl ValueEnum for Tool {
             #[cfg(unix)]
             Self::Pcap => Some(
                 PossibleValue::new("pcap")
-                    .alias("pcapng")
                     .help("The TCP and UDP traffic with its content, for Wireshark"),
             ),
         }

@@ -42,7 +42,6 @@ pub mod execution;
 pub mod export;
 mod platform;
 mod project;
-mod released;
 pub mod report;
 pub mod store;
 mod text;
@@ -50,9 +49,7 @@ mod text;
 use std::process::ExitCode;
 
 pub use glomers_workbench as workbench;
-use glomers_workbench::workloads::Definition;
-#[doc(hidden)]
-pub use released::*;
+use glomers_workbench::workloads::{self, Definition};
 
 /// Runs the `glomers` program with your own workloads in addition to the built-in ones. `test`,
 /// `sweep`, `shrink`, `check`, `serve` and all other commands support them. See

@@ -17,7 +17,3 @@ pub(crate) mod relations;
 #[cfg_attr(not(unix), path = "report/no_serve.rs")]
 pub mod serve;
 pub mod why;
-
-// The paths of released versions.
-#[doc(hidden)]
-pub use pictures::*;

@@ -28,9 +28,7 @@ use jiff::Timestamp;
 use self::overview::{Overview, Overviews};
 use crate::platform::{clock, system};
 use crate::store::run_directory::evidence::{begins_with_time, has_time_as_name, is_run};
-#[doc(hidden)]
-pub use crate::store::run_directory::files;
-use crate::store::run_directory::is_under_way;
+use crate::store::run_directory::{files, is_under_way};
 
 /// A directory of runs. It may hold other files too, which are never listed, read or deleted.
 #[derive(Clone, Debug)]

@@ -3,7 +3,7 @@
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};
 
-use glomers::doc::protocol_page;
+use glomers::course::doc::protocol_page;
 use glomers_protocol::Envelope;
 use serde_json::Value;
 

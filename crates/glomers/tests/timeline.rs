@@ -175,7 +175,7 @@ fn the_last_failure_is_replayed_after_a_run_that_passes() {
     let fixed = include_str!("nodes/till.c").replace("ftell(charges)", "atol(order + 6)");
     sandbox.write("till.c", fixed);
     compile(sandbox.path(), "cc -w -o till till.c");
-    sandbox.glomers("replay --lf").expect_code(0);
+    sandbox.glomers("replay --last-failed").expect_code(0);
 }
 
 #[test]

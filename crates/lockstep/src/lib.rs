@@ -159,7 +159,6 @@
 //! `unsafe`). `unsupported` covers all other systems.
 
 mod error;
-#[doc(hidden)]
 pub mod internal;
 mod machine;
 pub mod net;
@@ -187,5 +186,4 @@ pub use program::Program;
 use unsupported as imp;
 
 /// Whether programs can run as supervised processes on this target.
-#[doc(hidden)]
 pub const HAS_SUPERVISOR: bool = cfg!(supervisor);

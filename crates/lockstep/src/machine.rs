@@ -62,7 +62,6 @@ impl Machine {
     }
 
     /// Sets what only the hosts of a cluster have.
-    #[doc(hidden)]
     #[must_use]
     pub fn folders(mut self, folders: Folders) -> Machine {
         self.folders = folders;

@@ -82,16 +82,21 @@ impl Network {
 
     /// Makes the network resemble that of a container. The machine gets IPv6 sockets, all of
     /// `127.0.0.0/8`, routes, and a name server. Traffic between machines remains IPv4.
-    #[doc(hidden)]
     #[must_use]
     pub fn container(mut self) -> Network {
         self.is_container = true;
         self
     }
 
+    /// Passes the connections to these ports of `localhost` to the caller, unless the machine
+    /// serves the port itself.
+    #[must_use]
+    pub fn published_ports(self, published_ports: Vec<u16>) -> Network {
+        Network { published_ports, ..self }
+    }
+
     /// Passes traffic for `localhost` to the caller, unless the machine serves that port itself.
     /// The caller sees the destination `127.0.0.1`, and must use it as the source of replies.
-    #[doc(hidden)]
     #[must_use]
     pub fn forward_localhost(mut self) -> Network {
         self.forwards_localhost = true;
@@ -100,15 +105,15 @@ impl Network {
 }
 
 /// A port on which a program has listened, or to which it has bound a UDP socket.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Port {
+    /// A TCP port.
     Tcp(u16),
+    /// A UDP port.
     Udp(u16),
 }
 
 /// The ports that a program has served, each with whether other machines could reach it.
-#[doc(hidden)]
 pub type ServedPorts = BTreeMap<Port, bool>;
 
 /// One end of a connection. Each [`Process`](crate::Process) numbers its own, and never reuses a
@@ -168,16 +173,21 @@ pub enum SocketEvent {
         settings: Option<KeepAlive>,
     },
     /// It changed other settings that the caller must apply.
-    #[doc(hidden)]
-    Tuned { connection: ConnectionId, tuning: Tuning },
+    Tuned {
+        /// The connection.
+        connection: ConnectionId,
+        /// All its settings.
+        tuning: Tuning,
+    },
     /// Its `TCP_USER_TIMEOUT` expired while the other end accepted no data. The other end is not
     /// notified. This is the connection's last event.
-    #[doc(hidden)]
-    TimedOut { connection: ConnectionId },
+    TimedOut {
+        /// The connection.
+        connection: ConnectionId,
+    },
 }
 
 /// The settings of one end of a connection, other than keep-alive, that the caller must apply.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Tuning {

@@ -78,9 +78,6 @@ pub enum Notice {
     /// The program kept reading the clock or yielding instead of waiting, so it was paused to let
     /// time pass.
     LookedAtClockWithoutWaiting,
-    /// No longer occurs: a stop signal now stops its process.
-    #[doc(hidden)]
-    IgnoredStopSignal,
     /// A process died of SIGSYS: it made a system call of another instruction set, such as `int
     /// 0x80`, or one that its own filter forbids.
     ForeignCall,
@@ -206,8 +203,7 @@ impl Notice {
             | Notice::SmallPipe
             | Notice::SharedState { .. }
             | Notice::EarlierState { .. } => Impact::Repeatability,
-            Notice::IgnoredStopSignal
-            | Notice::ForeignCall
+            Notice::ForeignCall
             | Notice::TooManyProcesses
             | Notice::TooManyConnections
             | Notice::LostDatagram
@@ -276,9 +272,6 @@ impl fmt::Display for Notice {
             Notice::LookedAtClockWithoutWaiting => formatter.write_str(
                 "it made many clock reads or polls in a row, and was paused to let time pass",
             ),
-            Notice::IgnoredStopSignal => {
-                formatter.write_str("it received a stop signal, which was ignored")
-            }
             Notice::ForeignCall => formatter.write_str(
                 "one of its processes died of SIGSYS: it made a 32-bit system call, which virtual \
                  time does not support, or a call that its own filter forbids",

@@ -174,13 +174,6 @@ impl Process {
         self.tree.set_budget(budget);
     }
 
-    /// Kills the program. Spinning threads are preempted, so there is never a spin to explain.
-    #[doc(hidden)]
-    pub fn kill_and_explain_spin(&mut self) -> Option<String> {
-        self.tree.kill();
-        None
-    }
-
     /// Kills every process of the program, as SIGKILL does, and waits until they are gone. Does
     /// nothing if it has ended.
     pub fn kill(&mut self) {
@@ -202,7 +195,6 @@ impl Process {
     }
 
     /// What [`lose_power`](Self::lose_power) has done, the most harmful first.
-    #[doc(hidden)]
     pub fn losses(&self) -> &[Loss] {
         self.tree.losses()
     }

@@ -89,7 +89,6 @@ impl Program {
 
     /// Sets where its threads can be stalled. If its first process only launches the others, that
     /// one is never stalled.
-    #[doc(hidden)]
     #[must_use]
     pub fn stalling(self, stalling: Stalling, is_launcher: bool) -> Program {
         Program { stalling, is_launcher, ..self }
@@ -302,5 +301,24 @@ impl Program {
     pub fn machine(mut self, machine: Machine) -> Program {
         self.machine = Some(machine);
         self
+    }
+
+    /// Sets whether its calls are [logged](crate::internal::call_log). The run is the same, but
+    /// slower.
+    #[must_use]
+    pub fn call_log(self, logs_calls: bool) -> Program {
+        Program { logs_calls, ..self }
+    }
+
+    /// Sets the filter for the programs that its processes execute.
+    #[must_use]
+    pub fn exec_filter(self, exec_filter: Option<ExecFilter>) -> Program {
+        Program { exec_filter, ..self }
+    }
+
+    /// Makes the supervisor interrupt it at random moments, to test that this changes nothing.
+    #[must_use]
+    pub fn random_nudges(self) -> Program {
+        Program { has_random_nudges: true, ..self }
     }
 }

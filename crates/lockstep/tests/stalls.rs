@@ -2,7 +2,6 @@
 
 use std::collections::VecDeque;
 
-use glomers_lockstep::internal::frames::ReadsStacks;
 use glomers_lockstep::internal::stalls::{Point, Restriction, Search, Site, Stalling};
 use glomers_lockstep::{Output, Process, Program};
 

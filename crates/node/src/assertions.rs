@@ -67,35 +67,40 @@ pub(crate) mod report;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
-// Documented in `sans_io`, because only programs that run nodes read reports.
-#[doc(hidden)]
-pub use assertion::{AssertType, Assertion, Location};
-#[doc(hidden)]
 pub use catalog::*;
 use glomers_protocol::RawValue;
 use serde::Serialize;
 
 use self::agreement::KeyedValue;
+use self::assertion::{AssertType, Assertion, Location};
 use self::report::Report;
-// The macros are exported from the crate root, and documented here.
-#[doc(inline)]
+// Macros are exported from the crate root.
+#[doc(no_inline)]
 pub use crate::{
     assert_always, assert_always_or_unreachable, assert_reachable, assert_same, assert_sometimes,
     assert_unreachable,
 };
 
 /// The source location and properties of one assertion. The macros create it.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct Site {
+    /// The kind of assertion as Antithesis displays it, such as `Always`.
     pub display_type: &'static str,
+    /// When the condition must hold.
     pub assert_type: AssertType,
+    /// Whether some run must evaluate it.
     pub must_hit: bool,
+    /// The message that identifies it.
     pub message: &'static str,
+    /// The path of its module.
     pub module: &'static str,
+    /// Returns the path of a function inside the function that has the assertion.
     pub here: fn() -> &'static str,
+    /// Its source file.
     pub file: &'static str,
+    /// Its line, from 1.
     pub line: u32,
+    /// Its column, from 1.
     pub column: u32,
 }
 
@@ -183,7 +188,6 @@ impl Site {
 }
 
 /// Reports an evaluation of [`assert_same!`].
-#[doc(hidden)]
 #[track_caller]
 pub fn report_same(key: &impl Serialize, value: &impl Serialize, message: &str) {
     let texts = serde_json::value::to_raw_value(key)

@@ -15,7 +15,8 @@ use glomers_protocol::RpcError;
 /// your own retry loops:
 ///
 /// ```
-/// use glomers_node::{Attempts, ErrorCode, Node, RpcError};
+/// use glomers_node::sans_io::Attempts;
+/// use glomers_node::{ErrorCode, Node, RpcError};
 ///
 /// /// Acquires a lock if it is free, and retries while the service does not reply.
 /// async fn lock(node: &Node) -> Result<(), RpcError> {

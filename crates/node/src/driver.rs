@@ -20,8 +20,10 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use thiserror::Error;
 
 use crate::line_core::LineCore;
+use crate::logging::init_logging;
 use crate::node::TimeOfDay;
-use crate::{CoreOptions, Node, NodeCore, Router, Storage, Time, init_logging};
+use crate::node_core::{CoreOptions, NodeCore};
+use crate::{Node, Router, Storage, Time};
 
 /// Runs a node on stdin and stdout until stdin is closed. `start` creates the server when the
 /// `init` message arrives.
@@ -43,7 +45,6 @@ pub fn run<S: 'static>(start: impl FnOnce(Node) -> Router<S> + 'static) -> ExitC
 }
 
 /// Like `run`, but with the core that `make` returns.
-#[doc(hidden)]
 pub fn run_core(make: impl FnOnce(CoreOptions) -> NodeCore) -> ExitCode {
     init_logging();
     let mut core = make(CoreOptions::of_program(seed(), storage()));

@@ -14,7 +14,7 @@ use glomers_protocol::{
 ///
 /// Cores in one process, as in a simulation, may pass it along with the text. The receiver then
 /// parses no JSON, unless it expects a different type than was sent. See
-/// [`Outputs::with_bodies`](crate::Outputs::with_bodies).
+/// [`Outputs::with_bodies`](crate::sans_io::Outputs::with_bodies).
 #[derive(Clone)]
 pub struct SentBody {
     kind: Cow<'static, str>,

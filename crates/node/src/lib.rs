@@ -124,7 +124,6 @@ mod origin;
 mod outputs;
 mod panics;
 mod random;
-mod released;
 mod replies;
 mod retry;
 mod router;
@@ -139,19 +138,16 @@ pub mod testing;
 mod time;
 mod timers;
 
-// The items that node authors use, shown on the front page of the documentation.
 pub use alarm::Alarm;
-pub use batcher::Batcher;
+pub use batcher::{Answer, Batcher, Job};
 #[cfg(unix)]
 pub use driver::run;
-// Documented in `sans_io` and `protocol`, or where a method returns them.
-#[cfg(unix)]
-#[doc(hidden)]
-pub use driver::run_core;
 pub use failure::Failure;
-pub use glomers_protocol::{self as protocol, RawValue};
+pub use glomers_protocol::{self as protocol, Body, Json, MsgId, RawBody, RawValue, Request};
 #[doc(inline)]
 pub use glomers_protocol::{ErrorCode, NodeId, RpcError};
+pub use incoming::RawReply;
+pub use messages::payload;
 pub use node::Node;
 pub use notify::Notify;
 pub use random::Random;
@@ -159,24 +155,9 @@ pub use retry::Retry;
 pub use router::Router;
 pub use rpc::Rpc;
 pub use rpc_all::{QuorumError, RpcAll};
+pub use serde;
 #[doc(no_inline)]
 pub use serde_json::json;
-pub use sleep::Elapsed;
+pub use sleep::{Elapsed, Sleep};
 pub use storage::{Storage, StorageError};
 pub use time::Time;
-#[doc(hidden)]
-pub use {
-    attempts::Attempts,
-    batcher::{Answer, Job},
-    glomers_protocol::{Body, Json, MsgId, RawBody, Request},
-    incoming::{RawReply, SentBody},
-    line_core::LineCore,
-    logging::{init_logging, log_to},
-    messages::payload,
-    node_core::{CoreOptions, Input, NodeCore},
-    outputs::{Output, Outputs},
-    rpc::RawRpc,
-    serde,
-    sleep::Sleep,
-    storage::CrashLoss,
-};

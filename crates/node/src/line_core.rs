@@ -3,9 +3,11 @@
 use glomers_protocol::{Envelope, text, write_envelope};
 use tracing::Level;
 
-use crate::assertions::Assertion;
+use crate::Time;
+use crate::assertions::assertion::Assertion;
 use crate::assertions::report::Report;
-use crate::{Input, NodeCore, Outputs, Time};
+use crate::node_core::{Input, NodeCore};
+use crate::outputs::Outputs;
 
 /// A node's core with a text interface: it takes stdin lines and produces stdout lines. Does no I/O
 /// itself.

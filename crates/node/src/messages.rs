@@ -121,12 +121,14 @@ macro_rules! messages {
 /// `(&Payload(value)).copy()` uses autoref specialization. `IfClone` matches the reference as it
 /// is, but only if the value is `Clone`. `Otherwise` matches any value but needs one more
 /// reference, so it is tried second.
-#[doc(hidden)]
 pub mod payload {
+    /// The value to copy.
     #[derive(Debug)]
     pub struct Payload<'a, T>(pub &'a T);
 
+    /// Applies if the value is `Clone`.
     pub trait IfClone<T> {
+        /// Returns a clone.
         fn copy(&self) -> Option<T>;
     }
 
@@ -136,7 +138,9 @@ pub mod payload {
         }
     }
 
+    /// Applies to any other value.
     pub trait Otherwise<T> {
+        /// Returns `None`.
         fn copy(&self) -> Option<T>;
     }
 

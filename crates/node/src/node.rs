@@ -9,12 +9,14 @@ use glomers_protocol::{Body, NodeId, RawBody, RpcError, write_body};
 use serde::Serialize;
 
 use crate::executor::{Executor, Task};
+use crate::incoming::SentBody;
+use crate::node_core::CoreOptions;
 use crate::origin::RequestOrigin;
 use crate::outputs::Outputs;
 use crate::replies::Replies;
 use crate::shown_state::ShownState;
 use crate::timers::Timers;
-use crate::{CoreOptions, Random, SentBody, Storage, Time};
+use crate::{Random, Storage, Time};
 
 /// The time of day at the start of a simulation, since 1970: the start of 2026.
 const SIMULATION_START: Duration = Duration::from_secs(1_767_225_600);

@@ -6,16 +6,17 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use glomers_protocol::init::{Init, InitOk};
 use glomers_protocol::{Body, ErrorCode, Header, MsgId, NodeId, RawValue, RpcError, text};
 
+use crate::assertions::assertion::Assertion;
 use crate::assertions::report::Report;
-use crate::assertions::{self, Assertion, Reports};
+use crate::assertions::{self, Reports};
 use crate::executor::{Panicked, Task};
-use crate::incoming::Incoming;
+use crate::incoming::{Incoming, SentBody};
 use crate::node::{Identity, TimeOfDay};
 use crate::origin::RequestOrigin;
 use crate::outputs::Outputs;
 use crate::panics::{self, RecentPanics, panic_text};
 use crate::router::Routes;
-use crate::{Node, Random, Router, SentBody, Storage, Time};
+use crate::{Node, Random, Router, Storage, Time};
 
 /// A node that does no I/O, reads no clock and owns no thread.
 ///
@@ -23,7 +24,8 @@ use crate::{Node, Random, Router, SentBody, Storage, Time};
 /// again no later than its deadline. [`run`](crate::run) and simulators drive the same core.
 ///
 /// ```
-/// use glomers_node::{CoreOptions, Input, NodeCore, Outputs, Random, Router, Time};
+/// use glomers_node::sans_io::{CoreOptions, Input, NodeCore, Outputs};
+/// use glomers_node::{Random, Router, Time};
 ///
 /// let options = CoreOptions::new(Random::derive(1, "n1"));
 /// let mut core = NodeCore::new(options, |_node| Router::new(()));
@@ -60,7 +62,6 @@ impl CoreOptions {
     }
 
     /// Options for a node that runs as a program, with this `GLOMERS_NODE_SEED`.
-    #[doc(hidden)]
     pub fn of_program(seed: u64, storage: Storage) -> Self {
         Self { random: Random::derive(seed, "node"), storage }
     }
@@ -79,7 +80,7 @@ pub enum Input<'a> {
         body: &'a RawValue,
     },
     /// A message has arrived from another core in this process, with the contents of its
-    /// [`Output`](crate::Output).
+    /// [`Output`](crate::sans_io::Output).
     Sent {
         /// The sender.
         src: &'a str,

@@ -2,7 +2,7 @@
 
 use glomers_protocol::NodeId;
 
-use crate::SentBody;
+use crate::incoming::SentBody;
 
 /// The messages sent in a step, in order. Their text is stored in one buffer, which is reused for
 /// the next step.
@@ -39,7 +39,7 @@ impl Outputs {
     }
 
     /// Creates an empty list that also keeps each body in parsed form. Pass that to a receiver in
-    /// the same process as [`Input::Sent`](crate::Input::Sent).
+    /// the same process as [`Input::Sent`](crate::sans_io::Input::Sent).
     pub fn with_bodies() -> Self {
         Self { keeps_bodies: true, ..Self::default() }
     }

@@ -80,7 +80,10 @@ mod tests {
 
     use glomers_protocol::NodeId;
 
-    use crate::{CoreOptions, Input, NodeCore, Outputs, Random, Router, Time, init_logging};
+    use crate::logging::init_logging;
+    use crate::node_core::{CoreOptions, Input, NodeCore};
+    use crate::outputs::Outputs;
+    use crate::{Random, Router, Time};
 
     const IS_CHILD: &str = "GLOMERS_TEST_PANICS";
 

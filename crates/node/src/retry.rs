@@ -9,9 +9,9 @@ use std::time::Duration;
 /// receiver may execute the request several times, so only retry requests for which that is safe.
 ///
 /// An error is definite only if no attempt can have taken effect (see
-/// [`Attempts`](crate::Attempts)). If one attempt times out and a later one is rejected, the error
-/// is a timeout (code 0). A request that is marked [`read_only`](crate::Rpc::read_only) fails with
-/// the error of its last attempt.
+/// [`Attempts`](crate::sans_io::Attempts)). If one attempt times out and a later one is rejected,
+/// the error is a timeout (code 0). A request that is marked [`read_only`](crate::Rpc::read_only)
+/// fails with the error of its last attempt.
 ///
 /// The backoff is exponential: pauses double from `first_pause` up to `longest_pause`. Random
 /// jitter shortens each by up to half, so that nodes that failed together do not retry together.

@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use glomers_protocol::{Body, DecodeError, ErrorCode, NodeId, RawBody, Request, RpcError};
 
-use crate::incoming::Reply;
-use crate::{Attempts, Node, RawReply, Retry, SentBody, Sleep};
+use crate::attempts::Attempts;
+use crate::incoming::{Reply, SentBody};
+use crate::{Node, RawReply, Retry, Sleep};
 
 impl Node {
     /// Sends a request to another node: see [`Rpc`]. The request is sent when the returned future

@@ -8,7 +8,8 @@ use std::time::Duration;
 use glomers_protocol::{ErrorCode, NodeId, Request, RpcError};
 use thiserror::Error;
 
-use crate::{Attempts, Node, Retry, Rpc};
+use crate::attempts::Attempts;
+use crate::{Node, Retry, Rpc};
 
 impl Node {
     /// Sends the same request to several nodes, to wait for some or all of the replies: see

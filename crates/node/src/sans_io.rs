@@ -12,8 +12,11 @@ pub use crate::assertions::agreement::{Agreements, Comparison, Disagreement, Key
 pub use crate::assertions::assertion::{AssertType, Assertion, Location};
 pub use crate::assertions::report::Report;
 pub use crate::attempts::Attempts;
+#[cfg(unix)]
+pub use crate::driver::run_core;
 pub use crate::incoming::SentBody;
-pub use crate::logging::init_logging;
+pub use crate::line_core::LineCore;
+pub use crate::logging::{init_logging, log_to};
 pub use crate::node_core::{CoreOptions, Input, NodeCore};
 pub use crate::outputs::{Output, Outputs};
 pub use crate::rpc::RawRpc;

@@ -220,20 +220,17 @@ fn raw(value: &impl Serialize) -> Result<Box<RawValue>, RpcError> {
 }
 
 messages! {
-    #[doc(hidden)]
     /// Reads the value of a key.
     "read" pub struct Read {
         /// Any JSON.
         pub key: Box<RawValue>,
     } =>
-    #[doc(hidden)]
     /// The reply to [`Read`].
     "read_ok" pub struct ReadOk {
         /// The key's value.
         pub value: Box<RawValue>,
     };
 
-    #[doc(hidden)]
     /// Writes the value of a key.
     "write" pub struct Write {
         /// Any JSON.
@@ -241,11 +238,9 @@ messages! {
         /// Any JSON.
         pub value: Box<RawValue>,
     } =>
-    #[doc(hidden)]
     /// The reply to [`Write`].
     "write_ok" pub struct WriteOk {};
 
-    #[doc(hidden)]
     /// Replaces the value of a key if it equals the expected value.
     "cas" pub struct Cas {
         /// Any JSON.
@@ -258,14 +253,11 @@ messages! {
         #[serde(default, skip_serializing_if = "is_false")]
         pub create_if_not_exists: bool,
     } =>
-    #[doc(hidden)]
     /// The reply to [`Cas`].
     "cas_ok" pub struct CasOk {};
 
-    #[doc(hidden)]
     /// Requests a timestamp.
     "ts" pub struct Ts {} =>
-    #[doc(hidden)]
     /// The reply to [`Ts`].
     "ts_ok" pub struct TsOk {
         /// The timestamp. The first is 0.

@@ -39,7 +39,6 @@ pub trait Body: Serialize + DeserializeOwned + 'static {
     /// A copy for a receiver in the same process, which then parses no JSON. `None` if the payload
     /// can't be copied; the receiver then parses the JSON. A copy must not share state with the
     /// original, as an `Rc<Cell<_>>` would.
-    #[doc(hidden)]
     fn copy_payload(&self) -> Option<Self> {
         None
     }
@@ -123,7 +122,6 @@ pub fn decode_body<B: Body>(body: &RawValue) -> Result<B, DecodeError> {
 }
 
 /// Like `decode_body`, for a text that is known to be one JSON value.
-#[doc(hidden)]
 pub fn decode_text<B: Body>(body: &str) -> Result<B, DecodeError> {
     let mut deserializer = serde_json::Deserializer::from_str(body);
     B::deserialize(Payload(&mut deserializer))

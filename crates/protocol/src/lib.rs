@@ -45,7 +45,6 @@ mod envelope;
 mod error;
 mod header;
 pub mod init;
-#[doc(hidden)]
 pub mod internal;
 mod json;
 mod json_text;
@@ -55,9 +54,7 @@ mod node_id;
 mod raw_body;
 pub mod text;
 
-#[doc(hidden)]
-pub use body::decode_text;
-pub use body::{Body, BodyError, DecodeError, Request, decode_body, write_body};
+pub use body::{Body, BodyError, DecodeError, Request, decode_body, decode_text, write_body};
 pub use disconnected::Disconnected;
 pub use envelope::{Envelope, EnvelopeError, write_envelope};
 pub use error::{ErrorCode, ErrorCodeInfo, RpcError};

@@ -36,7 +36,7 @@ pub use crate::run::servers::inspection::{
 };
 pub use crate::run::servers::preparation::{observe, prepare_for};
 pub use crate::search::experiment::run_experiment_with;
-pub use crate::search::judge::{Run, judge_replay, judge_seed};
+pub use crate::search::judge::{Run, judge_replay, judge_seed, without_faults};
 pub use crate::search::service::baseline::{ProbeError, baseline};
 pub use crate::search::service::rehearsal::{COMMIT_ADVICE, Rehearsal, RehearsalEnd, rehearse};
 pub use crate::search::shrink::brief::shrink_briefly;
@@ -66,77 +66,9 @@ pub use crate::verdict::failure::failed_test;
 pub use crate::verdict::results::{Entry, render};
 pub use crate::workloads::test_program::{CONTAINER_ADVICE, checker_with_rulings};
 
-/// The keys that the built-ins of a cluster file supply, as TOML.
-pub fn expansion_mut(file: &mut crate::plan::ClusterFile) -> &mut String {
-    &mut file.expansion
-}
-
-/// Gives a file the results of `prepare` and `migrate` from another one with the same stores.
-pub fn share_images(from: &crate::plan::ClusterFile, to: &mut crate::plan::ClusterFile) {
-    to.images.clone_from(&from.images);
-}
-
-/// The failure that a regression test of this run looks for, if it has one.
-pub fn kept_failure(run: &crate::verdict::Conclusion) -> Option<crate::verdict::Failure> {
-    crate::regressions::kept_failure(run)
-}
-
-/// What to call the finding of a test program's run, the best title first.
-pub fn finding_titles(run: &crate::verdict::Conclusion) -> Vec<String> {
-    crate::regressions::finding_titles(run)
-}
-
-/// The credentials that the messages of a task must not quote.
-pub fn secrets_of(task: &crate::run::servers::ServerCommand) -> &glomers_world::internal::Secrets {
-    &task.secrets
-}
-
 /// Whether the plan is from a version that did not yet follow a challenge's run with a search.
 pub fn predates_challenge_searches(plan: &crate::plan::Plan) -> bool {
     !plan.has(crate::plan::Behavior::CHALLENGE_SEARCHES)
-}
-
-/// The [work](glomers_world::internal::work) that the programs of a run have done.
-pub fn work(run: &crate::verdict::Conclusion) -> u64 {
-    run.facts.account.work
-}
-
-/// Whether a thread of some node has taken over from another, since the first operation.
-pub fn has_thread_switches(run: &crate::verdict::Conclusion) -> bool {
-    run.facts.account.thread_switches > 0
-}
-
-/// A job on either clock.
-pub fn job_on_clock(
-    plan: &crate::run::CheckedPlan,
-    journal: glomers_world::Journal,
-    clock: glomers_world::ClockKind,
-) -> crate::executor::Job<'_> {
-    crate::executor::Job::on_clock(plan, journal, clock)
-}
-
-/// The same run, which ends as interrupted once `cancel` is canceled.
-pub fn run_until<'a>(
-    runner: crate::run::Runner<'a>,
-    cancel: &'a crate::executor::Cancel,
-) -> crate::run::Runner<'a> {
-    runner.until(cancel, None)
-}
-
-/// The same plan without its random and scripted faults.
-pub fn without_faults(plan: &crate::plan::Plan) -> crate::plan::Plan {
-    crate::search::judge::without_faults(plan)
-}
-
-/// Whether a thread has stalled in a run.
-pub fn has_stalls(run: &crate::verdict::Conclusion) -> bool {
-    let stall = crate::run::nemeses::stall::DEFINITION.name;
-    run.facts.account.faults.iter().any(|fault| fault.name == stall)
-}
-
-/// Which of its varied values a failure needs, as replays with their defaults have shown.
-pub fn needed_values(trail: &crate::diagnosis::trail::Trail) -> Option<&glomers_check::Text> {
-    trail.details.varied.as_ref()
 }
 
 /// The timeline of a run.

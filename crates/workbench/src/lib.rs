@@ -23,11 +23,9 @@
 
 pub mod diagnosis;
 pub mod executor;
-#[doc(hidden)]
 pub mod internal;
 pub mod plan;
 pub mod regressions;
-mod released;
 pub mod run;
 pub mod search;
 mod similarity;
@@ -41,8 +39,6 @@ pub use glomers_check::{
     AvailabilityGoal, Mode, Operation, OperationKind, Process, Validity, Value,
 };
 pub use glomers_world::{LatencyDistribution, LinkOrder};
-#[doc(hidden)]
-pub use released::*;
 pub use simulation::{Outcome, Simulation, seeds};
 
 // The tutorial of the node library ends in a simulation, so its listings are tested here.

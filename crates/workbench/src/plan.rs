@@ -35,7 +35,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use glomers_check::AvailabilityGoal;
-use glomers_node::CrashLoss;
+use glomers_node::sans_io::CrashLoss;
 use glomers_protocol::NodeId;
 use glomers_world::{
     ClockKind, DeliveryOrder, Latency, Limits, LinkOrder, MachineModel, Startup, WorldOptions,
@@ -53,7 +53,6 @@ pub use self::operations::PlannedOperation;
 use self::redundancy::Redundancy;
 pub(crate) use self::revision::Behavior;
 pub use self::schedule::{PlannedDelay, Schedule};
-use self::service::Survey;
 use self::settings::Settings;
 use self::test::TestPlan;
 pub use self::workload_file::WorkloadFile;
@@ -114,24 +113,16 @@ pub struct Plan {
     pub nemesis_script: Option<FaultScript>,
     /// Whether programs run as they do with the fault `stall`, even if no thread stalls. A replay
     /// keeps this from its run.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "is_default")]
     pub stalls_threads: bool,
     /// Whether `seq-kv` answers from the oldest state that it may, instead of a random one.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "is_default")]
     pub has_stalest_reads: bool,
     /// How a sweep judges the test of a cluster file.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "is_default")]
     pub test_rules: TestPlan,
-    /// What a sweep of this plan derives its faults from.
-    #[doc(hidden)]
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub survey: Option<Survey>,
     /// The roles whose hosts a sweep has seen keep their state in files, and whether each syncs
     /// them. The role of a program that speaks the protocol has an empty name.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "is_default")]
     pub durable_roles: BTreeMap<String, bool>,
     /// The attacks on recoveries that a sweep has planned for the adversary.
@@ -203,44 +194,22 @@ pub struct Load {
     /// Whether the rate drops soon after the faults have ended; see [`Plan::liveness`].
     #[serde(skip_serializing_if = "is_default")]
     pub has_quiet_end: bool,
-    /// Whether a sweep of this plan begins with short runs, which grow to the time limit.
-    #[serde(skip_serializing_if = "is_default")]
-    pub grows_with_seed: bool,
     /// Whether all clients share a few registers, and favor a node while one of its threads stalls.
     #[serde(skip_serializing_if = "is_default")]
     pub is_contended: bool,
-    /// Whether a sweep of this plan adds the fault `stall` to some seeds.
-    #[serde(skip_serializing_if = "is_default")]
-    pub stalls_some_seeds: bool,
     /// Whether a sweep has planned the operations and faults, which therefore suit other seeds too.
     #[serde(skip_serializing_if = "is_default")]
     pub is_planned: bool,
-    /// Whether a sweep of this plan adds the fault `operator` to some seeds.
-    #[doc(hidden)]
-    #[serde(skip_serializing_if = "is_default")]
-    pub runs_commands: bool,
-    /// Whether a sweep of this plan may add faults that the plan does not name.
-    #[doc(hidden)]
-    #[serde(skip_serializing_if = "is_default")]
-    pub adds_faults: bool,
-    /// Whether the kills that it adds may lose unsynced data.
-    #[doc(hidden)]
-    #[serde(skip_serializing_if = "is_default")]
-    pub adds_power_failures: bool,
     /// Whether random kills spare the nodes that are not known to survive one.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "is_default")]
     pub kills_only_durable: bool,
     /// Whether random kills also follow stalls and interrupt recoveries, and syncs fail one by one.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "is_default")]
     pub is_crash_test: bool,
     /// Whether a sweep gives the nodes more time before it reports that they did not recover.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "is_default")]
     pub waits_for_recovery: bool,
     /// The index of the only command that the fault `operator` runs, modulo their number.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "is_default")]
     pub only_command: Option<usize>,
     /// Whether only the [`Plan::durable_roles`] count as durable, and not every node that syncs.
@@ -256,9 +225,6 @@ pub struct Load {
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) only_victim: Option<usize>,
 }
-
-#[doc(hidden)]
-pub use self::Reseed as FreshChance;
 
 /// A new seed for the network, used after a given moment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -298,7 +264,6 @@ impl Plan {
             stalls_threads: false,
             has_stalest_reads: false,
             test_rules: TestPlan::default(),
-            survey: None,
             durable_roles: BTreeMap::new(),
             episodes: Episodes::default(),
             redundancy: Redundancy::default(),

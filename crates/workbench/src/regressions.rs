@@ -189,7 +189,6 @@ impl Regression {
     }
 
     /// The plan of the run that decided a result of this test.
-    #[doc(hidden)]
     pub fn plan_of(&self, result: &RegressionResult) -> CheckedPlan {
         result.plan.as_deref().map_or_else(|| self.replay.checked().clone(), CheckedPlan::or_panic)
     }
@@ -374,7 +373,7 @@ pub fn fails(conclusion: &Conclusion) -> bool {
 
 /// An effect on data that needs review counts as a failure, since keeping it declares it a bug. Its
 /// tables and fields tell it from the other effects of the same fault.
-pub(crate) fn kept_failure(run: &Conclusion) -> Option<Failure> {
+pub fn kept_failure(run: &Conclusion) -> Option<Failure> {
     let effect = counted_results(run).find_map(CaseResult::effect);
     let failure = run.failure.clone().or_else(|| effect.map(|_| Failure::of(&[EFFECT])))?;
     let Some(effect) = effect.filter(|effect| !effect.differences.is_empty()) else {
@@ -386,7 +385,7 @@ pub(crate) fn kept_failure(run: &Conclusion) -> Option<Failure> {
 
 /// What to call the finding of a test program's run, the best title first: its effect on the data,
 /// its case, and its message. They are untrusted text.
-pub(crate) fn finding_titles(run: &Conclusion) -> Vec<String> {
+pub fn finding_titles(run: &Conclusion) -> Vec<String> {
     let mut results = Vec::from_iter(counted_results(run));
     results.compact_sort_by_key(|result| result.reason.verdict());
 

@@ -40,8 +40,6 @@ use glomers_world::journal::{JournalReader, Record};
 pub use self::outcome::Outcome;
 use crate::executor::{ExecuteError, Executor, Finished, Job};
 use crate::plan::Plan;
-#[doc(hidden)]
-pub use crate::released::searches::{carry_out, carry_out_in_order, virtual_world};
 use crate::run::cluster::Hosting;
 use crate::run::replay::Replay;
 use crate::run::{CheckedPlan, PlanError, registry};
@@ -220,7 +218,7 @@ impl Simulation {
 
     /// Runs the test once for each seed, on all CPUs. Each seed chooses its own nodes, clients,
     /// faults, latencies and rates, within the bounds that this simulation sets; see
-    /// [`vary`](crate::search::sweep::vary). The report groups the failures. Without a
+    /// [`Swarm`]. The report groups the failures. Without a
     /// [recovery time](Self::recovery_time), a seed whose results are only late is valid.
     ///
     /// # Panics

@@ -54,5 +54,3 @@ pub use self::run_facts::{OperationCounts, RunFacts};
 pub use self::sufficiency::Sufficiency;
 pub use self::tally::{Tally, headline};
 pub use self::warnings::{Warning, WarningKind};
-#[doc(hidden)]
-pub use crate::diagnosis::{has_trail, have_one_trail, trail_of_finding};

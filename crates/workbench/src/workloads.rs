@@ -92,7 +92,6 @@ use self::clients::{Client, Fields, UncaughtErrors};
 use self::file::FileError;
 use self::generator::Generator;
 use self::schema::Rpc;
-#[doc(hidden)]
 pub use self::test_program::baseline;
 use crate::plan::settings::{Setting, SettingKind, Settings};
 use crate::plan::{HostKind, Plan};
@@ -162,7 +161,7 @@ impl Definition {
         let options = CheckOptions::of_workload(self.keys, models, mode);
         let is_workload = self.is_maelstroms();
         let options = CheckOptions { is_workload, interrupt, ..options };
-        Box::new(glomers_check::internal::build_for_run(self.checker, &options))
+        Box::new(self.checker.build_for_run(&options))
     }
 
     /// Whether Maelstrom has it too, so that its verdict can differ from ours.

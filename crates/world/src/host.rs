@@ -4,7 +4,8 @@
 use std::fmt;
 
 use glomers_lockstep::Process;
-use glomers_node::{NodeCore, Time};
+use glomers_node::Time;
+use glomers_node::sans_io::NodeCore;
 
 use crate::network::Arrival;
 use crate::options::Limits;

@@ -25,7 +25,6 @@ mod tests;
 use std::fmt;
 use std::path::Path;
 
-#[doc(hidden)]
 pub use encoding::append_encoded;
 pub use extension::Extension;
 pub use reader::{JournalReadError, JournalReader};
@@ -34,9 +33,6 @@ pub use recorder::JournalError;
 use recorder::Recorder;
 pub(crate) use wire::{Name, WireEntry};
 pub(crate) use writer::JournalWriter;
-
-#[doc(hidden)]
-pub use crate::DropReason;
 
 /// The destination of a world's records.
 pub struct Journal {

@@ -2,11 +2,12 @@
 //!
 //! A world knows nothing about workloads or operations. The caller adds hosts, runs the loop one
 //! turn at a time, and collects the clients' results between turns. Real nodes are processes;
-//! clients, services and nodes in simulation are [`NodeCore`](glomers_node::NodeCore)s, stepped by
-//! the same loop, over the same network, into the same journal.
+//! clients, services and nodes in simulation are [`NodeCore`](glomers_node::sans_io::NodeCore)s,
+//! stepped by the same loop, over the same network, into the same journal.
 //!
 //! ```
-//! use glomers_node::{CoreOptions, Node, NodeCore, Router, RpcError, Time, messages};
+//! use glomers_node::sans_io::{CoreOptions, NodeCore};
+//! use glomers_node::{Node, Router, RpcError, Time, messages};
 //! use glomers_world::{ClockKind, HostRole, Journal, Latency, TurnOutcome, World, WorldOptions};
 //!
 //! messages! { "ping" struct Ping {} => "pong" struct Pong {}; }
@@ -86,7 +87,6 @@ mod datagram;
 mod host;
 mod idle_meter;
 mod ids;
-#[doc(hidden)]
 pub mod internal;
 pub mod journal;
 mod lockstep;
@@ -104,7 +104,6 @@ mod process;
 mod program;
 mod properties;
 mod records;
-mod released;
 mod schedule;
 mod secrets;
 pub mod services;
@@ -121,9 +120,7 @@ mod world;
 pub use clock::ClockKind;
 pub use connection::{Connection, ConnectionEvent, ResetCause, Side};
 pub use datagram::{Datagram, DatagramEvent, DatagramStatistics};
-#[doc(hidden)]
-pub use glomers_lockstep::HAS_SUPERVISOR;
-pub use glomers_lockstep::{SyncMode, bind_worker_thread, share_counter_trap};
+pub use glomers_lockstep::{HAS_SUPERVISOR, SyncMode, bind_worker_thread, share_counter_trap};
 pub use ids::{HostIndex, HostRole};
 pub use journal::{Journal, JournalError};
 pub use log_line::LogLine;
@@ -145,8 +142,6 @@ pub use program::{
     SteppedProgram, node_seed,
 };
 pub use properties::{Properties, Property, PropertyViolation};
-#[doc(hidden)]
-pub use released::*;
 pub use stuck_thread::StuckThread;
 pub use traffic::{MessageStorm, Traffic};
 pub use transport::{MAX_TCP_NODES, TcpOptions, client_name, machine_of_client, node_address};

@@ -7,17 +7,16 @@ use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 use std::{env, io, mem};
 
-use glomers_lockstep::internal::call_log::LogsCalls;
 use glomers_lockstep::internal::exec_filter::ExecFilter;
 use glomers_lockstep::internal::folders::{Checkout, Folders};
-use glomers_lockstep::internal::host::{Features, Hosting};
+use glomers_lockstep::internal::host::Features;
 use glomers_lockstep::internal::neighbors::Neighbors;
+use glomers_lockstep::internal::refined;
 use glomers_lockstep::internal::stalls::Stalling;
-use glomers_lockstep::internal::{refined, with_call_log, with_exec_filter};
 use glomers_lockstep::net::Network;
 use glomers_lockstep::{Activity, Impact, Notice, Output, Process, Program, StartError, StepError};
-use glomers_node::sans_io::Report;
-use glomers_node::{CrashLoss, NodeId, Time};
+use glomers_node::sans_io::{CrashLoss, Report};
+use glomers_node::{NodeId, Time};
 
 use crate::call_log::CallLog;
 use crate::idle_meter::IdleMeter;
@@ -238,8 +237,8 @@ pub(crate) fn start_in_lockstep(
     let features = Features { allows_long_computations, exposes_loopback, ..features };
     let program = features.apply_to(program);
     let program = if is_refined { refined(program) } else { program };
-    let program = if call_log.is_some() { with_call_log(program) } else { program };
-    let program = with_exec_filter(program, launch.surroundings.exec_filter.clone());
+    let program =
+        program.call_log(call_log.is_some()).exec_filter(launch.surroundings.exec_filter.clone());
     let process = Process::start(&program).map_err(|source| match source {
         StartError::Exec { error, .. } => explain(node, &path, &spec.directory, error),
         source => SpawnError::Lockstep { node: node.clone(), source: Box::new(source) },

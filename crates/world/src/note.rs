@@ -44,7 +44,6 @@ pub enum NoteKind {
     /// The node exited after a fault had made one of its syncs or writes fail, and was restarted.
     ExitAfterFailedSync,
     /// The node never did what a statement of a fault script was waiting for.
-    #[doc(hidden)]
     UnmetTrigger {
         /// The statement.
         statement: String,

@@ -21,7 +21,8 @@ mod seq_kv;
 use std::fmt;
 use std::rc::Rc;
 
-use glomers_node::{CoreOptions, NodeCore, NodeId};
+use glomers_node::NodeId;
+use glomers_node::sans_io::{CoreOptions, NodeCore};
 pub(crate) use request::Request;
 pub(crate) use seq_kv::StaleReads;
 
@@ -69,7 +70,6 @@ impl World {
     }
 
     /// Like [`World::add_services`], but `seq-kv` can be as stale as it is allowed to be.
-    #[doc(hidden)]
     pub fn add_services_with(&mut self, has_stalest_reads: bool) -> Vec<HostIndex> {
         let add = |definition: &Definition| {
             let options = CoreOptions::new(self.random(&format!("service/{}", definition.name)));
@@ -82,5 +82,15 @@ impl World {
             self.add_local(definition.name.into(), HostRole::Service, core)
         };
         ALL.iter().map(add).collect()
+    }
+
+    /// From now on, `seq-kv` acts on its newest state, as `lin-kv` does.
+    pub fn end_stale_reads(&mut self) {
+        self.stale_reads.have_ended.set(true);
+    }
+
+    /// Whether `seq-kv` has answered a request from a value that had been replaced.
+    pub fn has_stale_reads(&self) -> bool {
+        self.stale_reads.have_occurred.get()
     }
 }

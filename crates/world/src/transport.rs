@@ -60,10 +60,8 @@ pub struct TcpOptions {
     /// Whether the traffic of the machines' clients bypasses the network's rules.
     pub exempts_clients: bool,
     /// The node for which `localhost` leads to the other nodes' ports, unless it serves the port.
-    #[doc(hidden)]
     pub test: Option<NodeId>,
     /// The nodes that `localhost` prefers, in this order, if several serve a port.
-    #[doc(hidden)]
     pub localhost: Vec<NodeId>,
 }
 

@@ -116,24 +116,6 @@ pub enum ViolationKind {
         /// How many messages they had sent in the current second.
         message_count: u64,
     },
-    /// No longer reported.
-    #[doc(hidden)]
-    GuardKilled,
-    /// No longer reported.
-    #[doc(hidden)]
-    GuardStopped,
-    /// No longer reported.
-    #[doc(hidden)]
-    Overloaded,
-    /// No longer reported.
-    #[doc(hidden)]
-    NotPreempted { thread: String },
-    /// No longer reported.
-    #[doc(hidden)]
-    Blocked { call: String },
-    /// No longer reported.
-    #[doc(hidden)]
-    TrafficNotCarried { reason: String },
 }
 
 impl ProtocolViolation {
@@ -176,25 +158,12 @@ impl ViolationKind {
         matches!(
             self,
             Self::LogFull { .. } | Self::LogUnwritable { .. } | Self::UnanswerableRequest { .. }
-        ) || self.is_inconclusive_kill()
-            || self.excuses_stall()
+        )
     }
 
     /// Whether the node was killed because it kept the CPU busy.
     pub fn is_loop(&self) -> bool {
         matches!(self, Self::CpuLimit { .. } | Self::EndlessLoop | Self::Spinning { .. })
-    }
-
-    /// Never true for a reported violation: see [`ModelLimit`](crate::ModelLimit).
-    #[doc(hidden)]
-    pub fn excuses_stall(&self) -> bool {
-        matches!(self, Self::Blocked { .. } | Self::TrafficNotCarried { .. })
-    }
-
-    /// Never true for a reported violation: see [`ModelLimit`](crate::ModelLimit).
-    #[doc(hidden)]
-    pub fn is_inconclusive_kill(&self) -> bool {
-        matches!(self, Self::Overloaded | Self::NotPreempted { .. })
     }
 
     /// Whether messages are dropped because too many wait for a host. This is reported once per

@@ -1,25 +1,26 @@
 //! The world: its hosts, and the operations on them.
 
 mod delivery;
-pub(crate) mod hardware;
-pub(crate) mod machines;
+mod hardware;
+mod machines;
 mod output;
 mod programs;
 #[cfg_attr(not(unix), path = "world/no_real_time.rs")]
 mod real_time;
 mod reports;
-pub(crate) mod stalls;
+mod stalls;
 mod storm;
-pub(crate) mod stuck;
+mod stuck;
 mod turn;
-pub(crate) mod work;
+mod work;
 
 use std::fmt;
 use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_lockstep::Process;
-use glomers_node::{CoreOptions, Node, NodeCore, NodeId, Outputs, Random, Router, Time};
+use glomers_node::sans_io::{CoreOptions, NodeCore, Outputs};
+use glomers_node::{Node, NodeId, Random, Router, Time};
 use glomers_protocol::text;
 
 use self::programs::Programs;
@@ -45,6 +46,7 @@ use crate::properties::Properties;
 use crate::records::Records;
 use crate::schedule::{PlanningOrder, Schedule};
 use crate::services::StaleReads;
+use crate::stacks::StackRecorder;
 use crate::traffic::MessageStorm;
 use crate::transport::Transport;
 use crate::violation::{EXCERPT_CHARS, ProtocolViolations};
@@ -176,6 +178,22 @@ impl World {
     /// unaffected.
     pub fn reseed_network(&mut self, seed: u64) {
         self.network.reseed(seed);
+    }
+
+    /// From now on, a long-tailed latency has no late messages.
+    pub fn end_long_tail(&mut self) {
+        self.network.end_long_tail();
+    }
+
+    /// From now on, messages that multiply are a [storm](crate::MessageStorm), under either clock.
+    pub fn limit_copies(&mut self) {
+        self.records.traffic.limit_copies();
+    }
+
+    /// Records the stacks of the threads that send requests or stall, once the world has its
+    /// [origin](Self::set_origin). The run is the same, but slower.
+    pub fn record_stacks(&mut self) -> StackRecorder {
+        self.records.stacks.get_or_insert_default().clone()
     }
 
     /// Replaces the latency model: from now on `order` decides when messages between nodes and

@@ -7,9 +7,8 @@ use std::time::Duration;
 
 use glomers_lockstep::{Process, Program, StartError};
 use glomers_node::protocol::init::Init;
-use glomers_node::{
-    CoreOptions, CrashLoss, Node, NodeCore, NodeId, Random, Router, RpcError, Time, messages,
-};
+use glomers_node::sans_io::{CoreOptions, CrashLoss, NodeCore};
+use glomers_node::{Node, NodeId, Random, Router, RpcError, Time, messages};
 use glomers_world::journal::{JournalReader, Record};
 use glomers_world::{
     ClockKind, ExitReport, Finished, HostIndex, HostRole, Journal, ProcessSpec, SpawnError,

@@ -4,7 +4,8 @@
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use glomers_node::{CoreOptions, Node, NodeCore, NodeId, Router};
+use glomers_node::sans_io::{CoreOptions, NodeCore};
+use glomers_node::{Node, NodeId, Router};
 use glomers_world::journal::{Entry, Record};
 use glomers_world::{DropReason, HostRole, Journal, Latency, Limits, ViolationKind, WorldOptions};
 
@@ -425,7 +426,7 @@ fn a_message_storm_is_reported_and_ended_under_virtual_time() {
 #[test]
 fn unexplained_copies_of_a_message_are_a_storm_in_real_time_too() {
     let mut cluster = Cluster::without_nodes(real(), Journal::hash_only());
-    glomers_world::internal::limit_copies(&mut cluster.world);
+    cluster.world.limit_copies();
     let ids = ["n0", "n1"].map(NodeId::from);
     let [sender, _] = ids.clone().map(|id| {
         let options = CoreOptions::new(cluster.world.random(id.as_str()));

@@ -4,8 +4,9 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
+use glomers_node::sans_io::{CoreOptions, NodeCore};
 use glomers_node::services::{Cas, Read, Ts, Write};
-use glomers_node::{CoreOptions, ErrorCode, NodeCore, NodeId, Router, RpcError, messages};
+use glomers_node::{ErrorCode, NodeId, Router, RpcError, messages};
 use glomers_world::journal::Entry;
 use glomers_world::{ClockKind, HostIndex, HostRole, Latency, Partition, WorldOptions, services};
 use serde::{Deserialize, Serialize};

@@ -4,7 +4,8 @@
 use std::{fmt, io};
 
 use glomers_node::protocol::{Envelope, write_envelope};
-use glomers_node::{Input, NodeCore, NodeId, Outputs, Time};
+use glomers_node::sans_io::{Input, NodeCore, Outputs};
+use glomers_node::{NodeId, Time};
 use glomers_world::{ExitStatus, Journal, StepOutcome, SteppedProgram, ViolationKind};
 
 use crate::cluster::{Cluster, milliseconds, simulated};

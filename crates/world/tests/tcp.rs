@@ -11,7 +11,8 @@ mod stacks;
 use std::collections::BTreeSet;
 use std::fs;
 
-use glomers_node::{CoreOptions, CrashLoss, NodeCore, Router};
+use glomers_node::Router;
+use glomers_node::sans_io::{CoreOptions, CrashLoss, NodeCore};
 use glomers_world::journal::{Entry, JournalReader};
 use glomers_world::{ConnectionEvent, HostRole, Loss, NetworkStatistics, ResetCause, Side};
 

@@ -122,7 +122,6 @@ mod messages;
 mod peer;
 #[cfg(unix)]
 mod program;
-mod released;
 mod replica;
 mod server;
 mod settings;

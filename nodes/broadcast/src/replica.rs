@@ -149,8 +149,7 @@ impl Replica {
     }
 
     /// Handles gossip from another node.
-    pub fn receive(&mut self, now: Time, src: &NodeId, gossip: impl AsRef<Gossip>) {
-        let gossip = gossip.as_ref();
+    pub fn receive(&mut self, now: Time, src: &NodeId, gossip: &Gossip) {
         let relay_due = self.relay_due();
         let Some(index) = self.involve(src) else { return };
         let peer = &mut self.peers[index];

@@ -84,8 +84,7 @@ impl Store {
 
     /// Adds the values that are new to this store. Skips a piece of a log that would leave a gap:
     /// the sender overestimated what this node holds, and resends everything once it learns that.
-    pub fn join(&mut self, news: impl AsRef<News>) {
-        let news = news.as_ref();
+    pub fn join(&mut self, news: &News) {
         // Most pieces were sent before, and are skipped without a search.
         let before = self.summary.clone();
         let mut held = before.cursor();
@@ -424,7 +423,7 @@ mod tests {
     fn what_one_lacks_the_other_sends() {
         let full = store(&[("n1", &["1", "2", "3"]), ("n2", &["4"])]);
         let mut part = store(&[("n1", &["1"]), ("n3", &["9"])]);
-        part.join(full.news_for(part.summary()));
+        part.join(&full.news_for(part.summary()));
         assert_eq!(format!("{:?}", part.messages()), "[1, 9, 2, 3, 4]");
         assert!(part.summary().covers(full.summary()));
         assert!(!full.summary().covers(part.summary()), "n3's value is only here");
@@ -435,8 +434,8 @@ mod tests {
     fn news_may_come_twice_and_overlap() {
         let full = store(&[("n1", &["1", "2", "3"])]);
         let mut part = store(&[("n1", &["1", "2"])]);
-        part.join(full.news_for(&Summary::default()));
-        part.join(full.news_for(&Summary::default()));
+        part.join(&full.news_for(&Summary::default()));
+        part.join(&full.news_for(&Summary::default()));
         assert_eq!(format!("{:?}", part.messages()), "[1, 2, 3]");
     }
 
@@ -445,7 +444,7 @@ mod tests {
         let mut part = store(&[("n1", &["1"]), ("n2", &["3"])]);
         let pieces = [("n2", ["3", "4"]), ("n1", ["1", "2"]), ("n2", ["3", "4"])];
         let pieces = pieces.map(|(node, values)| (life(node), 0, values.map(value).to_vec()));
-        part.join(News::from(pieces.to_vec()));
+        part.join(&News::from(pieces.to_vec()));
         assert_eq!(part.summary(), store(&[("n1", &["1", "2"]), ("n2", &["3", "4"])]).summary());
     }
 
@@ -454,7 +453,7 @@ mod tests {
         let full = store(&[("n1", &["1", "2", "3"])]);
         let believed = store(&[("n1", &["1", "2"])]);
         let mut empty = Store::default();
-        empty.join(full.news_for(believed.summary()));
+        empty.join(&full.news_for(believed.summary()));
         assert!(empty.messages().is_empty());
         assert_eq!(empty.summary(), &Summary::default());
     }

@@ -7,8 +7,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use broadcast::{Broadcast, BroadcastServer, Read, Settings};
+use glomers_node::sans_io::CrashLoss;
 use glomers_node::testing::Cluster;
-use glomers_node::{CrashLoss, ErrorCode, Node, Random, RawValue, Router, RpcError, Storage};
+use glomers_node::{ErrorCode, Node, Random, RawValue, Router, RpcError, Storage};
 
 /// Two nodes that store values, and their disks.
 struct Machines {

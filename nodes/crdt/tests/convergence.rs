@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use crdt::{Interval, Journal, Part, Replica};
+use glomers_node::sans_io::CoreOptions;
 use glomers_node::testing::Cluster;
-use glomers_node::{CoreOptions, Node, Random, Router, RpcError, messages};
+use glomers_node::{Node, Random, Router, RpcError, messages};
 use glomers_world::services;
 use serde::{Deserialize, Serialize};
 

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use glomers_node::Random;
+use glomers_node::sans_io::CoreOptions;
 use glomers_node::testing::Cluster;
-use glomers_node::{CoreOptions, Random};
 use glomers_world::services;
 use pn_counter::{Add, PnCounterServer, Read};
 

@@ -4,8 +4,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use futures::future::{join, try_join_all};
+use glomers_node::sans_io::Attempts;
 use glomers_node::services::KeyValue;
-use glomers_node::{Attempts, ErrorCode, Node, Retry, RpcError};
+use glomers_node::{ErrorCode, Node, Retry, RpcError};
 use serde::{Deserialize, Serialize};
 
 use crate::database::{Database, Draft};

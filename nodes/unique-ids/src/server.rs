@@ -57,8 +57,9 @@ fn base_36(mut number: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use glomers_node::sans_io::{CoreOptions, Input, NodeCore, Outputs};
     use glomers_node::testing::Harness;
-    use glomers_node::{CoreOptions, Input, NodeCore, Outputs, Random, Time};
+    use glomers_node::{Random, Time};
 
     use super::*;
 

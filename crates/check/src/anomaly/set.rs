@@ -49,11 +49,6 @@ impl<T: Member> Set<T> {
         (0..T::NAMES.len() as u8).filter(move |index| self.bits >> index & 1 == 1).map(T::at)
     }
 
-    /// The set of all values.
-    pub(crate) fn all() -> Self {
-        (0..T::NAMES.len() as u8).map(T::at).collect()
-    }
-
     pub(crate) fn intersects(self, other: Self) -> bool {
         self.bits & other.bits != 0
     }

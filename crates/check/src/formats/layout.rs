@@ -140,7 +140,6 @@ impl Layout {
     }
 
     /// The name of a field that has this role.
-    #[doc(hidden)]
     pub fn field(&self, role: Role) -> Option<&Name> {
         self.names(role).next()
     }

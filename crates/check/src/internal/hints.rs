@@ -16,6 +16,7 @@ pub struct Hints {
 }
 
 impl Hints {
+    /// Adds an entry of the history.
     pub fn observe(&mut self, operation: &Operation) {
         // The value may follow a key, or the expected value of a compare-and-set.
         let values =

@@ -82,7 +82,9 @@ struct Reads {
 /// The checker for a history, and the reason for it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Kind {
+    /// The checker's name in the registry.
     pub checker: &'static str,
+    /// Why it fits the history.
     pub reason: String,
 }
 

@@ -23,6 +23,7 @@ pub struct Types {
 }
 
 impl Types {
+    /// Starts with a history whose keys have this form.
     pub fn new(keys: Keys) -> Self {
         Self { keys, ..Self::default() }
     }

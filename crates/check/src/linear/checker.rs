@@ -52,9 +52,6 @@ pub struct Linearizability<M: Model> {
     kept: Option<Vec<Vec<Operation>>>,
 }
 
-// Released versions are `Unpin` whatever the actions are.
-impl<M: Model + Unpin> Unpin for Linearizability<M> {}
-
 /// An operation that has begun, with its value as its object sees it.
 #[derive(Debug)]
 struct Begun {

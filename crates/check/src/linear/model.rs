@@ -77,27 +77,23 @@ pub trait Model: Clone + Debug + Send {
 
     /// The action in the past tense, with JSON values: `read null`. If it is given, findings use it
     /// instead of the description.
-    #[doc(hidden)]
     fn narrate(&self, _action: &Self::Action) -> Option<String> {
         None
     }
 
     /// The key that the action concerns, if the object is a map of independent objects.
-    #[doc(hidden)]
     fn key<'a>(&self, _action: &'a Self::Action) -> Option<&'a Value> {
         None
     }
 
     /// The state that an action leaves if it [sets](Effect::Sets) or overwrites the state, and
     /// otherwise `None`. It makes witnesses smaller.
-    #[doc(hidden)]
     fn state_after(&self, action: &Self::Action) -> Option<Self::State> {
         let sets = matches!(self.effect(action), Effect::Overwrites | Effect::Sets);
         sets.then(|| self.step(&self.initial(), action))?
     }
 
     /// Whether `earlier` can be the source of what `later` observed. A witness cites such actions.
-    #[doc(hidden)]
     fn enables(&self, earlier: &Self::Action, later: &Self::Action) -> bool {
         let initial = self.initial();
         let after = self.state_after(earlier).or_else(|| self.step(&initial, earlier));
@@ -108,12 +104,8 @@ pub trait Model: Clone + Debug + Send {
     /// The action's effect, which must hold in every state. If the object
     /// [decomposes](Model::decomposes), it must hold in every state that the actions of its
     /// component can reach.
-    fn effect(&self, action: &Self::Action) -> Effect {
-        match () {
-            () if self.is_pure(action) => Effect::Reads,
-            () if self.overwrites(action) => Effect::Overwrites,
-            () => Effect::Changes,
-        }
+    fn effect(&self, _action: &Self::Action) -> Effect {
+        Effect::Changes
     }
 
     /// Whether the action is impossible in some state, as a read is.
@@ -130,14 +122,14 @@ pub trait Model: Clone + Debug + Send {
     /// The component of the state that the action looks at and changes, such as the number of a
     /// map's key. `None` if it may concern all of them. Actions on different components must not
     /// influence each other.
-    fn component(&self, action: &Self::Action) -> Option<u64> {
-        self.part(action)
+    fn component(&self, _action: &Self::Action) -> Option<u64> {
+        None
     }
 
     /// Whether every action concerns one component, so that [`component`](Model::component) is
     /// never `None`. Each component is then decided separately: linearizability is local.
     fn decomposes(&self) -> bool {
-        self.is_split()
+        false
     }
 
     /// Approximate size of a state in bytes, excluding shared parts. Used to bound a search's
@@ -151,8 +143,6 @@ pub trait Model: Clone + Debug + Send {
     fn monitor(&self) -> Option<Box<dyn Monitor<Self::Action>>> {
         None
     }
-
-    super::former_hints::former_hints!();
 }
 
 /// The effect of an action on the state. Each claim must hold in every state.

@@ -22,7 +22,6 @@ pub trait Monitor<A>: Debug + Send {
     /// The action of each call as if the values that `writes` wrote had never existed, or `None`
     /// for a call of which nothing remains. Every linearizable subset of the calls must stay
     /// linearizable. Returns `None` if the monitor cannot do this.
-    #[doc(hidden)]
     fn erase(&self, _calls: &[Timed<'_, A>], _writes: &[&A]) -> Option<Vec<Option<A>>> {
         None
     }

@@ -37,7 +37,7 @@ macro_rules! kinds {
             }
 
             /// One or two sentences that define it. `None` if it has no name of its own.
-            pub(crate) fn meaning(self) -> Option<&'static str> {
+            pub fn meaning(self) -> Option<&'static str> {
                 match self {
                     $(Self::$variant => Some($doc.trim_start()),)*
                     Self::Anomaly(_) | Self::Other => None,

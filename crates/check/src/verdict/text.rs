@@ -260,7 +260,6 @@ impl From<&Text> for Text {
 /// assert_eq!(sentence.to_string(), "7 appears 2 times in operation 5.");
 /// assert!(sentence.names_operation(5));
 /// ```
-#[doc(hidden)]
 #[macro_export]
 macro_rules! text {
     ($format:literal $(, $part:expr)* $(,)?) => {{
@@ -271,14 +270,15 @@ macro_rules! text {
 
 /// The writer behind [`text!`](crate::text!). Each part appends its pieces when it is formatted.
 #[derive(Debug, Default)]
-#[doc(hidden)]
 pub struct Pen(RefCell<Text>);
 
 impl Pen {
+    /// Wraps a positional argument.
     pub fn part(&self, text: impl Into<Text>) -> Part<'_> {
         Part { pen: self, text: text.into() }
     }
 
+    /// Formats the words and the parts, and returns the text.
     pub fn write(&self, words: fmt::Arguments<'_>) -> Text {
         let mut pen = self;
         // Only a part whose `Display` fails can make this fail, and then the text ends there.

@@ -1,6 +1,6 @@
 //! Chooses the checkers for a history: from the command line, from the run, or from its operations.
 
-use glomers_check::internal::{Recognition, has_steps, zeroed_register};
+use glomers_check::internal::Recognition;
 use glomers_check::registry::{self, CheckOptions, Entry, Keys};
 use glomers_check::{Availability, Checker, Exceptions, Stats, Value};
 use glomers_workbench::internal::{Part, TEST, checker_with_rulings};
@@ -47,7 +47,7 @@ impl Choice {
             interrupt: watch.interrupt().clone(),
             ..CheckOptions::default()
         };
-        self.checker = Box::new(zeroed_register().build(&options));
+        self.checker = Box::new(registry::ZEROED_REGISTER.build(&options));
         self.reason += &format!("; {zero} was read as a missing value");
         (self.is_recorded_register, self.lacks_initial) = (false, false);
     }
@@ -56,7 +56,7 @@ impl Choice {
 impl Guess {
     /// Whether the checker treats the history as one object, because no keys were found.
     pub(super) fn lacks_keys(&self) -> bool {
-        self.keys == Some(Keys::None) && !has_steps(self.entry)
+        self.keys == Some(Keys::None) && !self.entry.has_steps
     }
 
     /// Why a violation would prove nothing, if the checker is a guess that the values don't fit.
@@ -142,7 +142,7 @@ fn single(
         guess: Guess { checker: guessed, entry, keys: entry.takes_keys.then_some(keys) },
         checked_as: name_with(entry, keys, question, metadata),
         reason: reason_with(reason, entry, question) + ignored_results(entry),
-        is_recorded_register: entry.name == zeroed_register().name
+        is_recorded_register: entry.name == registry::ZEROED_REGISTER.name
             && question.mode == glomers_check::Mode::Strict
             && metadata.format.is_some()
             && metadata.plan.is_none(),
@@ -218,7 +218,7 @@ fn workload_choice(
     let rulings = &metadata.facts.rulings;
     let checker: Box<dyn Checker> = match workload.name == TEST {
         true => checker_with_rulings(rulings),
-        false => Box::new(glomers_check::internal::build_for_run(entry, &options)),
+        false => Box::new(entry.build_for_run(&options)),
     };
     let checked_as = format!("{} ({})", workload.name, name_with(entry, keys, question, metadata));
     let mut general: Vec<(Part, Box<dyn Checker>)> = vec![

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use glomers_check::formats::{Layout, Role};
-use glomers_check::internal::{Hints, Types, ZeroValue, require_coverage};
+use glomers_check::internal::{Hints, Types, ZeroValue};
 use glomers_check::registry::{Entry, Keys};
 use glomers_check::{Checker, Finding, Guarded, Mode, Operation, Validity, Value, Verdict};
 use glomers_workbench::internal::{
@@ -121,7 +121,7 @@ impl Examination {
         let is_proven = !self.needs_the_end || (damage.is_none() && self.workload.has_violation());
         let mut workload = match (refuted, self.coverage.filter(|_| passes)) {
             (None, None) => Box::new(self.workload).finish(),
-            (None, Some(entry)) => Box::new(require_coverage(self.workload, entry)).finish(),
+            (None, Some(entry)) => Box::new(entry.require_coverage(self.workload)).finish(),
             (Some(reason), _) => Verdict::unknown(reason),
         };
         workload.name_nodes(&|client| Some(self.assignment.as_ref()?.node_of(client)?.to_string()));

@@ -267,14 +267,6 @@ impl Source {
         })
     }
 
-    /// Renames the history's functions. Each pair is the name in the history and the name that a
-    /// checker uses.
-    #[must_use]
-    pub fn with_functions(mut self, functions: &[(String, String)]) -> Self {
-        self.options.functions.extend(function_names(functions));
-        self
-    }
-
     /// Overrides parts of the inferred layout. It replaces earlier renamings of functions.
     #[must_use]
     pub fn with_layout(self, options: LayoutOptions) -> Self {

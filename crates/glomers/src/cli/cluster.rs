@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use glomers_protocol::NodeId;
 use glomers_protocol::text::escape;
 use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::internal::{self, Accepted, MIGRATE, expansion_mut, prepare_for};
+use glomers_workbench::internal::{self, Accepted, MIGRATE, prepare_for};
 use glomers_workbench::plan::document::Mistake;
 use glomers_workbench::plan::{ClusterFile, Plan};
 use glomers_workbench::run::CheckedPlan;
@@ -70,7 +70,7 @@ pub(super) fn of_text(
     let mut file = ClusterFile::new(path, text, arguments.to_vec());
     let invalid = |mistake| CliError::Arguments(located(path, &mistake));
     let Expansion { text, mut warnings } = expand(path, &file.text).map_err(invalid)?;
-    *expansion_mut(&mut file) = text;
+    file.expansion = text;
     file.accepted = read_accepted(path)?.1;
 
     file.check_faults(&[&NODE_FAULTS[..], &LINK_FAULTS].concat(), &LINK_FAULTS).map_err(invalid)?;
@@ -230,7 +230,7 @@ pub(super) fn of_recording(
         ));
     }
     let mut file = ClusterFile::new(path, recorded.text.clone(), arguments.to_vec());
-    *expansion_mut(&mut file) = std::mem::take(expansion_mut(&mut recorded.clone()));
+    file.expansion.clone_from(&recorded.expansion);
     file.accepted.clone_from(&recorded.accepted);
     file.private_variables = private_variables(&file);
     Ok(file)

@@ -141,7 +141,7 @@ impl CliError {
             | Self::Config(_)
             | Self::Plan(_)
             | Self::Archive(_)
-            | Self::Project(ProjectError::Exists(_) | ProjectError::Name(_))
+            | Self::Project(ProjectError::Exists(_))
             | Self::Export(ExportError::Run { .. })
             | Self::History(_)
             | Self::Test(TestError::Run(RunError::Plan(_))) => ExitStatus::BadArguments,

@@ -29,9 +29,6 @@ pub struct Challenge {
     pub node: &'static str,
     /// The arguments of that node.
     pub node_arguments: &'static [&'static str],
-    /// Always empty; kept for programs written for earlier versions.
-    #[doc(hidden)]
-    pub published: &'static str,
 }
 
 /// A test of a challenge.
@@ -165,7 +162,6 @@ pub const ALL: &[Challenge] = &[
         runs: &[run("-w echo --node-count 1 --time-limit 10")],
         node: "echo",
         node_arguments: &[],
-        published: "",
     },
     Challenge {
         number: "2",
@@ -178,7 +174,6 @@ pub const ALL: &[Challenge] = &[
         }],
         node: "unique-ids",
         node_arguments: &[],
-        published: "",
     },
     Challenge {
         number: "3a",
@@ -187,7 +182,6 @@ pub const ALL: &[Challenge] = &[
         runs: &[run("-w broadcast --node-count 1 --time-limit 20 --rate 10")],
         node: "broadcast",
         node_arguments: &[],
-        published: "",
     },
     Challenge {
         number: "3b",
@@ -199,7 +193,6 @@ pub const ALL: &[Challenge] = &[
         }],
         node: "broadcast",
         node_arguments: &[],
-        published: "",
     },
     Challenge {
         number: "3c",
@@ -211,7 +204,6 @@ pub const ALL: &[Challenge] = &[
         }],
         node: "broadcast",
         node_arguments: &[],
-        published: "",
     },
     Challenge {
         number: "3d",
@@ -230,7 +222,6 @@ pub const ALL: &[Challenge] = &[
         ],
         node: "broadcast",
         node_arguments: &["--profile", "low-latency"],
-        published: "",
     },
     Challenge {
         number: "3e",
@@ -249,7 +240,6 @@ pub const ALL: &[Challenge] = &[
         ],
         node: "broadcast",
         node_arguments: &["--profile", "low-traffic"],
-        published: "",
     },
     Challenge {
         number: "4",
@@ -261,7 +251,6 @@ pub const ALL: &[Challenge] = &[
         }],
         node: "g-counter",
         node_arguments: &[],
-        published: "",
     },
     Challenge {
         number: "5a",
@@ -270,7 +259,6 @@ pub const ALL: &[Challenge] = &[
         runs: &[run("-w kafka --node-count 1 --concurrency 2n --time-limit 20 --rate 1000")],
         node: "kafka",
         node_arguments: &[],
-        published: "",
     },
     Challenge {
         number: "5b",
@@ -282,7 +270,6 @@ pub const ALL: &[Challenge] = &[
         }],
         node: "kafka",
         node_arguments: &[],
-        published: "",
     },
     Challenge {
         number: "5c",
@@ -294,7 +281,6 @@ pub const ALL: &[Challenge] = &[
         }],
         node: "kafka",
         node_arguments: &[],
-        published: "",
     },
     Challenge {
         number: "6a",
@@ -306,7 +292,6 @@ pub const ALL: &[Challenge] = &[
         )],
         node: "txn-rw-register",
         node_arguments: &[],
-        published: "",
     },
     Challenge {
         number: "6b",
@@ -327,7 +312,6 @@ pub const ALL: &[Challenge] = &[
         ],
         node: "txn-rw-register",
         node_arguments: &[],
-        published: "",
     },
     Challenge {
         number: "6c",
@@ -340,7 +324,6 @@ pub const ALL: &[Challenge] = &[
         }],
         node: "txn-rw-register",
         node_arguments: &[],
-        published: "",
     },
 ];
 

@@ -29,13 +29,11 @@ pub enum Language {
     /// Uses `glomers-node`.
     Rust,
     /// Uses Maelstrom's Go library.
-    #[value(alias = "golang")]
     Go,
     /// Uses asyncio; no dependencies.
-    #[value(aliases = ["py", "python3"])]
     Python,
     /// Uses Node.js; no dependencies.
-    #[value(name = "javascript", aliases = ["js", "node"])]
+    #[value(name = "javascript")]
     JavaScript,
     /// Needs Java 17 or newer; no dependencies.
     Java,
@@ -107,10 +105,6 @@ pub enum ProjectError {
         .0.display()
     )]
     Exists(PathBuf),
-    /// The name is not a valid package name. No longer returned: any name can be written.
-    #[doc(hidden)]
-    #[error("{0:?} is not a valid package name.")]
-    Name(String),
     /// A file can't be written.
     #[error("can't write {}: {source}", path.display())]
     Write {

@@ -6,7 +6,8 @@ use std::io::Write;
 use std::path::Path;
 use std::process::ExitCode;
 
-use glomers_node::{CoreOptions, LineCore, Node, NodeCore, Router};
+use glomers_node::sans_io::{CoreOptions, LineCore, NodeCore};
+use glomers_node::{Node, Router};
 use glomers_protocol::NodeId;
 use glomers_workbench::run::cluster::StartStepped;
 use glomers_world::internal::{BAD_ARGUMENTS, InProcess};
@@ -47,7 +48,7 @@ pub(crate) fn run(name: &str, arguments: Vec<OsString>) -> Option<ExitCode> {
     let (_, make) = NODES.iter().find(|(node, _)| *node == name)?;
     Some(match make(arguments) {
         #[cfg(unix)]
-        Ok(make) => glomers_node::run_core(make),
+        Ok(make) => glomers_node::sans_io::run_core(make),
         // Without processes, no peer is connected to stdin and stdout.
         #[cfg(not(unix))]
         Ok(_) => ExitCode::FAILURE,

@@ -190,7 +190,8 @@ impl fmt::Display for Difference {
 mod tests {
     use std::fs;
 
-    use glomers_node::{CoreOptions, NodeCore, Random, Router};
+    use glomers_node::sans_io::{CoreOptions, NodeCore};
+    use glomers_node::{Random, Router};
     use glomers_world::{ClockKind, HostRole, World, WorldOptions};
 
     use super::*;

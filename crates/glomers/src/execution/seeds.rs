@@ -10,15 +10,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use glomers_workbench::executor::{ExecuteError, Executor, Job, Nodes};
-use glomers_workbench::internal::{
-    Backlog, Campaign, Recorder, Run, RunJob, job_on_clock, judge_replay, work,
-};
+use glomers_workbench::internal::{Backlog, Campaign, Recorder, Run, RunJob, judge_replay};
 use glomers_workbench::plan::Plan;
 use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::{CheckedPlan, Event, RunError};
 use glomers_workbench::search::sweep::SeedResult;
 use glomers_workbench::verdict::Conclusion;
-use glomers_world::internal::record_stacks;
 use glomers_world::{ClockKind, Journal};
 
 use super::history::HistoryFollower;
@@ -83,7 +80,7 @@ struct Recording {
 
 impl UnstoredRun {
     pub(crate) fn work(&self) -> u64 {
-        work(&self.run.conclusion)
+        self.run.conclusion.work()
     }
 
     pub(crate) fn conclusion(&self) -> &Conclusion {
@@ -185,7 +182,7 @@ pub(super) fn record_in(
     let clock = ClockKind::Virtual;
     let nodes = LoggedNodes { program, clock, disks: disks.path(), logs: &logs };
     let run = recorded_job(plan, clock, output).and_then(|mut job| {
-        let recorder = record_stacks(job.world());
+        let recorder = job.world().record_stacks();
         Ok((executor.with_nodes(&nodes).run(job)?.conclusion, recorder.take()))
     });
     // The comparison is optional, and reads logs on either clock.
@@ -203,7 +200,7 @@ fn recorded_job<'a>(
     output: &Path,
 ) -> Result<Job<'a>, ExecuteError> {
     let journal = Journal::to_file(&output.join(files::JOURNAL)).map_err(RunError::from)?;
-    let mut job = job_on_clock(plan, journal, clock);
+    let mut job = Job::on_clock(plan, journal, clock);
     if plan.has_tcp() {
         timeline::capture(job.world(), output);
     }

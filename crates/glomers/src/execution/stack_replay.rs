@@ -5,11 +5,9 @@ use std::io;
 use std::path::Path;
 
 use glomers_workbench::executor::{Executor, Job};
-use glomers_workbench::internal::has_stalls;
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::verdict::Conclusion;
 use glomers_world::HAS_SUPERVISOR;
-use glomers_world::internal::record_stacks;
 
 use crate::store::run_directory::{files, stacks};
 
@@ -22,12 +20,12 @@ pub(super) fn add_stacks(
     executor: &Executor<'_>,
 ) -> io::Result<()> {
     let has_senders = plan.has_test() && !has_no_source_lines(directory);
-    let is_useful = conclusion.trail.is_some() && (has_senders || has_stalls(conclusion));
+    let is_useful = conclusion.trail.is_some() && (has_senders || conclusion.has_stalls());
     if !HAS_SUPERVISOR || !is_useful {
         return Ok(());
     }
     let mut job = Job::new(plan);
-    let recorder = record_stacks(job.world());
+    let recorder = job.world().record_stacks();
     match executor.run(job) {
         // In any other run, the same numbers would be those of other records.
         Ok(replay) if replay.conclusion.trace_hash == conclusion.trace_hash => {

@@ -9,7 +9,7 @@ use glomers_protocol::text;
 use glomers_workbench::diagnosis;
 use glomers_workbench::diagnosis::trail::Trail;
 use glomers_workbench::internal::{
-    add_stall_frames, add_usual_rows, is_complete, needed_values, needs_usual_rows,
+    add_stall_frames, add_usual_rows, is_complete, needs_usual_rows,
 };
 use glomers_workbench::verdict::Warning;
 use rustc_hash::FxHashMap;
@@ -85,7 +85,7 @@ pub(crate) fn finding(directory: &Path, finding: &Finding) -> io::Result<Option<
 /// The trail that a run was stored with, if it has more than [`finding`] can find now.
 pub(crate) fn stored(directory: &Path) -> Option<Trail> {
     let trail = Trail::from_value(reading::results(directory)?.get("trail")?)?;
-    (is_complete(&trail) || needed_values(&trail).is_some()).then_some(trail)
+    (is_complete(&trail) || trail.needed_values().is_some()).then_some(trail)
 }
 
 /// The operations of a finding.

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::{env, fs};
 
-use glomers::challenges;
+use glomers::course::challenges;
 
 /// The end marker of a task, which begins with `<!-- task 3c -->`.
 const END: &str = "<!-- end of the task -->";

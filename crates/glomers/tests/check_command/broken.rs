@@ -115,7 +115,7 @@ fn answer(bytes: &[u8]) -> Validity {
     let source = glomers::check::Source::open(&path, &watch).expect("it is there");
     let answers = [glomers::check::check(&path, source, &question, &watch)];
     let _ = glomers::check::report::human(&answers);
-    let cases = answers.iter().map(|answer| glomers::junit::Case {
+    let cases = answers.iter().map(|answer| glomers::report::junit::Case {
         name: "history",
         class: "history",
         validity: answer.validity,
@@ -124,7 +124,7 @@ fn answer(bytes: &[u8]) -> Validity {
         output: "",
         time: None,
     });
-    glomers::junit::report("random histories", cases).expect("XML");
+    glomers::report::junit::report("random histories", cases).expect("XML");
     answers[0].validity
 }
 

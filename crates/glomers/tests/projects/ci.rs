@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use glomers::challenges;
-use glomers::new::{Language, Project, Repository, Revision, Source, WORKFLOW};
+use glomers::course::challenges;
+use glomers::course::new::{Language, Project, Repository, Revision, Source, WORKFLOW};
 use regex::Regex;
 
 use crate::support::Sandbox;

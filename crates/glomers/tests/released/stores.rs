@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use glomers::workbench::run::replay::Replay;
 use glomers::workbench::simulation::Simulation;
+use glomers_node::sans_io::{CoreOptions, NodeCore};
 use glomers_node::services::Read;
 use glomers_node::testing::Cluster;
-use glomers_node::{CoreOptions, NodeCore, NodeId, Random, RawValue, Router, Storage, messages};
+use glomers_node::{NodeId, Random, RawValue, Router, Storage, messages};
 use serde_json::Value;
 
 use crate::support::Sandbox;

@@ -286,7 +286,7 @@ fn make(arguments: &[&str]) -> String {
 
 #[test]
 fn make_runs_the_official_command_of_every_challenge() {
-    for challenge in glomers::challenges::ALL {
+    for challenge in glomers::course::challenges::ALL {
         let workload = challenge.runs[0]
             .options
             .split_whitespace()

@@ -179,7 +179,7 @@ fn split_path(mut tree: &UseTree) -> (Vec<String>, &UseTree) {
 }
 
 /// Whether there are paths inside the braces. Several imports may share an attribute, though:
-/// `#[doc(hidden)] pub use {a::B, c::{D, E}};`.
+/// `#[cfg(unix)] pub use {a::B, c::{D, E}};`.
 fn is_nested(item: &ItemUse) -> bool {
     let has_paths = |tree: &UseTree| {
         let (_, UseTree::Group(names)) = split_path(tree) else { return false };
@@ -249,9 +249,9 @@ fn data_urls_and_generated_files_may_be_long() {
 #[test]
 fn imports_are_one_use_per_module() {
     check("use a::b::{self, C, D as E};\nuse a::F;\npub use a::G;\n#[cfg(unix)]\nuse a::H;", &[]);
-    check("#[doc(hidden)]\npub use {a::B, c::{D, E}};", &[]);
+    check("#[cfg(unix)]\npub use {a::B, c::{D, E}};", &[]);
     check("use {a::B, c::D};", &[(1, Rule::NestedImport)]);
-    check("#[doc(hidden)]\npub use {a::{b::C, D}};", &[(2, Rule::NestedImport)]);
+    check("#[cfg(unix)]\npub use {a::{b::C, D}};", &[(2, Rule::NestedImport)]);
     check("use a::{b::C, D};", &[(1, Rule::NestedImport)]);
     check("mod m {\n    use a::{b::{C, D}};\n}", &[(2, Rule::NestedImport)]);
     check("use a::B;\nuse a::{C, D};", &[(2, Rule::SplitImport)]);

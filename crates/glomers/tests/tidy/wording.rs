@@ -48,7 +48,6 @@ const RELEASED: &[&str] = &[
     "kill nobody",
     "cut nobody",
     "`time-out`",
-    "carry_out, carry_out_in_order",
     "licences.txt",
     "there is no",
     "There is no",

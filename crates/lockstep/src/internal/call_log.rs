@@ -15,9 +15,3 @@ pub struct LoggedCall {
     /// The file of the call's descriptor, or empty. A path in `/proc` may differ in equal runs.
     pub file: String,
 }
-
-/// A program that was started [with a log](super::with_call_log).
-pub trait LogsCalls {
-    /// Removes the logged calls, and returns them in order.
-    fn take_calls(&mut self) -> Vec<LoggedCall>;
-}

@@ -27,22 +27,3 @@ pub struct DiscardedFile {
     /// Whether the program has synced the file that is now at this path.
     pub is_synced: bool,
 }
-
-/// A program whose use of its own files is observed.
-pub trait Recovering {
-    /// The files that it has recovered so far, in no particular order.
-    fn recovered_files(&self) -> Vec<RecoveredFile>;
-
-    /// The files that it has discarded so far. This looks at each of its files.
-    fn discarded_files(&self) -> Vec<DiscardedFile>;
-
-    /// How often it has created or changed a file.
-    fn file_changes(&self) -> u64;
-}
-
-/// A program whose disk can fail.
-pub trait FailingDisk {
-    /// Sets whether its next creation, rename, removal or resize of a file fails with `EIO`. That
-    /// counts as a failed write.
-    fn fail_change(&mut self, fails: bool);
-}

@@ -28,16 +28,6 @@ pub struct Senders {
     pub datagrams: BTreeMap<usize, Vec<Frame>>,
 }
 
-/// A program whose stacks can be read.
-pub trait ReadsStacks {
-    /// From now on, reads the stack of each thread that sends a request or stalls. The run is the
-    /// same, but slower.
-    fn read_stacks(&mut self);
-
-    /// The senders since the last call. Take them together with the socket events and datagrams.
-    fn take_senders(&mut self) -> Senders;
-}
-
 /// Removes the inner frames in which `stack` differs from `other`. The rest have called both.
 pub fn keep_shared_callers(stack: &mut Vec<Frame>, other: &[Frame]) {
     let pairs = stack.iter().rev().zip(other.iter().rev());

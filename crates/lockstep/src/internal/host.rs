@@ -1,11 +1,8 @@
 //! A program as one host among the others of a run.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use crate::Program;
-use crate::net::{ConnectionId, Network};
 
 /// Behavior that a [`Program`] lacks by default.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -34,13 +31,6 @@ impl Features {
     }
 }
 
-/// Passes the connections to these ports of `localhost` to the caller, unless the machine serves
-/// the port itself.
-#[must_use]
-pub fn with_published_ports(network: Network, published_ports: Vec<u16>) -> Network {
-    Network { published_ports, ..network }
-}
-
 /// An attempt to reach a server that has failed before any traffic left the machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Miss {
@@ -50,27 +40,4 @@ pub enum Miss {
     ClosedPort(u16),
     /// No machine has this address.
     NoRoute(SocketAddr),
-}
-
-/// What a run needs from the [`Process`](crate::Process) of a host.
-pub trait Hosting {
-    /// Whether it has volumes, and [watches](Features::watches_volumes) them.
-    fn watches_volumes(&self) -> bool;
-
-    /// Records that it has printed a reply to a client. That renews its [budget](Program::budget),
-    /// unless one of its threads is spinning.
-    fn record_reply(&mut self);
-
-    /// For how much virtual time it has always had a spinning thread, as of its last step.
-    fn spin_duration(&self) -> Duration;
-
-    /// The [exposed](Features::exposes_loopback) connections that the machine has made to itself
-    /// since the last call: the accepting end of each initiating end.
-    ///
-    /// Call it after [`take_socket_events`](crate::Process::take_socket_events), which has a
-    /// `Connect` for each of them. Unlike any other, such a connection is already established.
-    fn take_loopback_pairs(&mut self) -> BTreeMap<ConnectionId, ConnectionId>;
-
-    /// Its misses since the last call, without repetitions.
-    fn take_misses(&mut self) -> Vec<Miss>;
 }

@@ -12,6 +12,7 @@ use super::frames::Frame;
 /// Where the threads of a program can be stalled. This is fixed when the program starts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Stalling {
+    /// No thread can be stalled.
     #[default]
     Nowhere,
     /// Before system calls. Until a thread is stalled, the run is the same as with `Nowhere`.
@@ -23,15 +24,24 @@ pub enum Stalling {
 /// The stalls that the supervisor chooses by itself, from the program's seed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Search {
+    /// Nowhere.
     #[default]
     Off,
     /// Before calls that change a file or send data.
     Effects,
     /// Before a call that changes a file, after `skip` others since the search began. A call counts
     /// once for each call that precedes it, so the steps of a rare procedure outweigh a busy loop.
-    Changes { skip: u32 },
+    Changes {
+        /// How many calls pass first.
+        skip: u32,
+    },
     /// Before the call whose name has this hash, after `skip` equal ones since the search began.
-    Call { hash: u64, skip: u32 },
+    Call {
+        /// The hash of the call's name; see [`Search::call`].
+        hash: u64,
+        /// How many calls pass first.
+        skip: u32,
+    },
     /// Nowhere. It only lists the first few of each call that [`Search::Call`] can wait for.
     Census,
     /// At any kind of site, if the program has several threads.
@@ -42,12 +52,6 @@ pub enum Search {
 
 /// A [`Search::Census`] ends once it has listed this many different calls.
 pub const CENSUS_CALLS: usize = 64;
-
-/// A program whose calls can be listed.
-pub trait Census {
-    /// The new calls of a [`Search::Census`], each with the number of equal ones before it.
-    fn take_census(&mut self) -> Vec<(String, u32)>;
-}
 
 impl Search {
     /// The search for a call such as `fsync(wal)`.
@@ -76,6 +80,7 @@ pub enum Point {
 /// Where a thread is stalled.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Site {
+    /// The call or instruction before which it waits.
     pub point: Point,
     /// How often the thread must reach the point without waiting in between, counted from 1.
     pub hit: u32,
@@ -93,13 +98,15 @@ pub struct StallId(pub(crate) u64);
 /// A stall that has begun.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Stall {
+    /// The handle with which the caller ends it.
     pub id: StallId,
+    /// Where the thread waits.
     pub site: Site,
     /// For this long before, no other thread has reached the site.
     pub unreached_ns: u64,
     /// What is known about the thread's position: `in main.add (node.go:58)`. Not escaped.
     pub location: String,
-    /// The thread's stack, if [stacks are read](super::frames::ReadsStacks). Unlike the location,
+    /// The thread's stack, if [stacks are read](crate::Process::read_stacks). Unlike the location,
     /// it has directories and the lines of Python, and so is no part of a run's journal.
     pub frames: Vec<Frame>,
 }
@@ -107,8 +114,11 @@ pub struct Stall {
 /// Why some kinds of sites can't be used. It displays as a clause that calls the program "it".
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Restriction {
+    /// The program handles `SIGTRAP` itself.
     HandlesTraps,
+    /// The supervisor can't write breakpoints into its code.
     UnwritableCode,
+    /// The machine's debug registers are not available.
     NoDebugRegisters,
 }
 

@@ -1,10 +1,11 @@
 //! The [log](crate::internal::call_log) of a program's calls. Without a supervisor it is empty.
 
 use super::Process;
-use crate::internal::call_log::{LoggedCall, LogsCalls};
+use crate::internal::call_log::LoggedCall;
 
-impl LogsCalls for Process {
-    fn take_calls(&mut self) -> Vec<LoggedCall> {
+impl Process {
+    /// Removes the logged calls, and returns them in order.
+    pub fn take_calls(&mut self) -> Vec<LoggedCall> {
         #[cfg(supervisor)]
         return std::mem::take(&mut self.tree.call_log);
         #[cfg(not(supervisor))]

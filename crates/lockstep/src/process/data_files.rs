@@ -4,43 +4,46 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use super::Process;
-use crate::internal::data_files::{DiscardedFile, FailingDisk, RecoveredFile, Recovering};
+use crate::internal::data_files::{DiscardedFile, RecoveredFile};
 
-impl Recovering for Process {
-    fn recovered_files(&self) -> Vec<RecoveredFile> {
+impl Process {
+    /// The files that it has recovered so far, in no particular order.
+    pub fn recovered_files(&self) -> Vec<RecoveredFile> {
         #[cfg(supervisor)]
         return self.tree.recovered_files();
         #[cfg(not(supervisor))]
         Vec::new()
     }
 
-    fn discarded_files(&self) -> Vec<DiscardedFile> {
+    /// The files that it has discarded so far. This looks at each of its files.
+    pub fn discarded_files(&self) -> Vec<DiscardedFile> {
         #[cfg(supervisor)]
         return self.tree.discarded_files();
         #[cfg(not(supervisor))]
         Vec::new()
     }
 
-    fn file_changes(&self) -> u64 {
+    /// How often it has created or changed a file.
+    pub fn file_changes(&self) -> u64 {
         #[cfg(supervisor)]
         return self.tree.machine.as_ref().map_or(0, |machine| machine.inodes.changes);
         #[cfg(not(supervisor))]
         0
     }
-}
 
-impl FailingDisk for Process {
+    /// Sets whether its next creation, rename, removal or resize of a file fails with `EIO`. That
+    /// counts as a failed write.
     #[cfg(supervisor)]
-    fn fail_change(&mut self, fails: bool) {
+    pub fn fail_change(&mut self, fails: bool) {
         self.tree.storage.data_files.fails_change = fails;
     }
 
+    /// Does nothing without a supervisor.
     #[cfg(not(supervisor))]
-    fn fail_change(&mut self, _fails: bool) {}
+    pub fn fail_change(&mut self, _fails: bool) {}
 }
 
 #[cfg(supervisor)]
-#[doc(hidden)]
 impl Process {
     /// The files in its directory from which a program on a private machine has read data, or which
     /// it has mapped shared. The paths are relative.
@@ -61,7 +64,7 @@ impl Process {
 }
 
 #[cfg(not(supervisor))]
-#[doc(hidden)]
+#[expect(missing_docs, reason = "stubs of the methods above")]
 impl Process {
     pub fn files_read(&self) -> BTreeSet<PathBuf> {
         BTreeSet::new()

@@ -4,37 +4,47 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::Process;
-use crate::internal::host::{Hosting, Miss};
+use crate::internal::host::Miss;
 use crate::net::ConnectionId;
 
-impl Hosting for Process {
-    fn watches_volumes(&self) -> bool {
+impl Process {
+    /// Whether it has volumes, and watches them.
+    pub fn watches_volumes(&self) -> bool {
         #[cfg(supervisor)]
         return self.tree.watches_volumes();
         #[cfg(not(supervisor))]
         false
     }
 
-    fn record_reply(&mut self) {
+    /// Records that it has printed a reply to a client. That renews its
+    /// [budget](crate::Program::budget), unless one of its threads is spinning.
+    pub fn record_reply(&mut self) {
         #[cfg(supervisor)]
         self.tree.record_reply();
     }
 
-    fn spin_duration(&self) -> Duration {
+    /// For how much virtual time it has always had a spinning thread, as of its last step.
+    pub fn spin_duration(&self) -> Duration {
         #[cfg(supervisor)]
         return self.tree.spin_duration();
         #[cfg(not(supervisor))]
         Duration::ZERO
     }
 
-    fn take_loopback_pairs(&mut self) -> BTreeMap<ConnectionId, ConnectionId> {
+    /// The exposed connections that the machine has made to itself
+    /// since the last call: the accepting end of each initiating end.
+    ///
+    /// Call it after [`take_socket_events`](Self::take_socket_events), which has a
+    /// `Connect` for each of them. Unlike any other, such a connection is already established.
+    pub fn take_loopback_pairs(&mut self) -> BTreeMap<ConnectionId, ConnectionId> {
         #[cfg(supervisor)]
         return self.tree.take_loopback_pairs();
         #[cfg(not(supervisor))]
         BTreeMap::new()
     }
 
-    fn take_misses(&mut self) -> Vec<Miss> {
+    /// Its misses since the last call, without repetitions.
+    pub fn take_misses(&mut self) -> Vec<Miss> {
         #[cfg(supervisor)]
         return self.tree.take_misses();
         #[cfg(not(supervisor))]

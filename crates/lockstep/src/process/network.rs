@@ -30,7 +30,6 @@ impl Process {
     }
 
     /// Every port that the program has served so far, even if it has ended.
-    #[doc(hidden)]
     pub fn served_ports(&self) -> ServedPorts {
         self.tree.served_ports()
     }

@@ -2,15 +2,18 @@
 //! none.
 
 use super::Process;
-use crate::internal::frames::{ReadsStacks, Senders};
+use crate::internal::frames::Senders;
 
-impl ReadsStacks for Process {
-    fn read_stacks(&mut self) {
+impl Process {
+    /// From now on, reads the stack of each thread that sends a request or stalls. The run is the
+    /// same, but slower.
+    pub fn read_stacks(&mut self) {
         #[cfg(supervisor)]
         self.tree.read_stacks();
     }
 
-    fn take_senders(&mut self) -> Senders {
+    /// The senders since the last call. Take them together with the socket events and datagrams.
+    pub fn take_senders(&mut self) -> Senders {
         #[cfg(supervisor)]
         return self.tree.take_senders();
         #[cfg(not(supervisor))]

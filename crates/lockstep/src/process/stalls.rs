@@ -1,10 +1,11 @@
 //! The [stalls](crate::internal::stalls) of a program. Without a supervisor there are none.
 
 use super::Process;
-use crate::internal::stalls::{Census, Restriction, Search, Site, Stall, StallId};
+use crate::internal::stalls::{Restriction, Search, Site, Stall, StallId};
 
-impl Census for Process {
-    fn take_census(&mut self) -> Vec<(String, u32)> {
+impl Process {
+    /// The new calls of a [`Search::Census`], each with the number of equal ones before it.
+    pub fn take_census(&mut self) -> Vec<(String, u32)> {
         #[cfg(supervisor)]
         return std::mem::take(&mut self.tree.stalls.changes.census);
         #[cfg(not(supervisor))]
@@ -13,7 +14,6 @@ impl Census for Process {
 }
 
 #[cfg(supervisor)]
-#[doc(hidden)]
 impl Process {
     /// Stalls the next thread that reaches a site.
     pub fn plan_stall(&mut self, site: Site) -> StallId {
@@ -42,7 +42,7 @@ impl Process {
 }
 
 #[cfg(not(supervisor))]
-#[doc(hidden)]
+#[expect(missing_docs, reason = "stubs of the methods above")]
 impl Process {
     pub fn plan_stall(&mut self, _site: Site) -> StallId {
         StallId::default()

@@ -11,7 +11,7 @@ use std::{fmt, thread};
 
 use glomers_lockstep::internal::folders::{Folders, SystemFolders};
 use glomers_lockstep::internal::fork_lock::spawn;
-use glomers_lockstep::internal::{refined, with_call_log, with_random_nudges};
+use glomers_lockstep::internal::refined;
 use glomers_lockstep::net::Network;
 use glomers_lockstep::{Machine, Notice, Program};
 use nix::sys::signal::{Signal, killpg};
@@ -192,8 +192,8 @@ impl Case {
         if !is_repeated {
             return Ok(());
         }
-        require_same(&first, &run(with_random_nudges(program()))?, "with random nudges")?;
-        let mut logged = run(with_call_log(program()))?;
+        require_same(&first, &run(program().random_nudges())?, "with random nudges")?;
+        let mut logged = run(program().call_log(true))?;
         // A log needs further traps.
         logged.counters.traps = first.counters.traps;
         require_same(&first, &logged, "with a log of calls")

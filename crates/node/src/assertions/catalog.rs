@@ -1,6 +1,5 @@
 //! The list of all assertions in the program, assembled by the linker.
 
-#[doc(hidden)]
 pub use linkme;
 
 use super::Site;
@@ -9,7 +8,7 @@ use super::Site;
 #[linkme::distributed_slice]
 pub static CATALOGUE: [&'static Site];
 
-#[doc(hidden)]
+/// Adds a [`Site`] to the catalog. Only the assertion macros call it.
 #[macro_export]
 macro_rules! __catalogue {
     ($site:ident) => {

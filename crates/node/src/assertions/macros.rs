@@ -9,7 +9,6 @@
 /// let (old, new) = (3, 4);
 /// glomers_node::assert_always!(old <= new, "terms only grow", &(old, new));
 /// ```
-#[doc(hidden)]
 #[macro_export]
 macro_rules! assert_always {
     ($condition:expr, $message:expr $(, $details:expr)? $(,)?) => {
@@ -18,7 +17,6 @@ macro_rules! assert_always {
 }
 
 /// Like [`assert_always!`](crate::assert_always), but does not fail if no run evaluates it.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! assert_always_or_unreachable {
     ($condition:expr, $message:expr $(, $details:expr)? $(,)?) => {
@@ -30,7 +28,6 @@ macro_rules! assert_always_or_unreachable {
 
 /// Asserts that a condition is true at least once across many runs, to show that they cover the
 /// intended case. Takes the same arguments as [`assert_always!`](crate::assert_always).
-#[doc(hidden)]
 #[macro_export]
 macro_rules! assert_sometimes {
     ($condition:expr, $message:expr $(, $details:expr)? $(,)?) => {
@@ -40,7 +37,6 @@ macro_rules! assert_sometimes {
 
 /// Asserts that at least one of many runs reaches this code. Takes a message and details like
 /// [`assert_always!`](crate::assert_always).
-#[doc(hidden)]
 #[macro_export]
 macro_rules! assert_reachable {
     ($message:expr $(, $details:expr)? $(,)?) => {
@@ -50,7 +46,6 @@ macro_rules! assert_reachable {
 
 /// Asserts that no run reaches this code. If one does, the program continues. Takes a message and
 /// details like [`assert_always!`](crate::assert_always).
-#[doc(hidden)]
 #[macro_export]
 macro_rules! assert_unreachable {
     ($message:expr $(, $details:expr)? $(,)?) => {
@@ -72,7 +67,6 @@ macro_rules! assert_unreachable {
 ///
 /// # Panics
 /// If the key or the value can't be serialized as JSON, which is a bug in its type.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! assert_same {
     ($key:expr, $value:expr, $message:expr $(,)?) => {
@@ -80,7 +74,8 @@ macro_rules! assert_same {
     };
 }
 
-#[doc(hidden)]
+/// Declares a [`Site`](crate::assertions::Site) and evaluates it. Only the assertion macros call
+/// it.
 #[macro_export]
 macro_rules! __assertion {
     (
@@ -92,7 +87,7 @@ macro_rules! __assertion {
         }
         static SITE: $crate::assertions::Site = $crate::assertions::Site {
             display_type: $display_type,
-            assert_type: $crate::assertions::AssertType::$assert_type,
+            assert_type: $crate::sans_io::AssertType::$assert_type,
             must_hit: $must_hit,
             message: $message,
             module: ::std::module_path!(),

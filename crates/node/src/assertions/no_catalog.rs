@@ -6,7 +6,7 @@ use super::Site;
 /// Always empty.
 pub static CATALOGUE: [&Site; 0] = [];
 
-#[doc(hidden)]
+/// Adds a [`Site`] to the catalog. Only the assertion macros call it.
 #[macro_export]
 macro_rules! __catalogue {
     ($site:ident) => {};

@@ -1,10 +1,10 @@
 use std::cell::Cell;
 
 use super::*;
+use crate::node_core::{CoreOptions, Input, NodeCore};
+use crate::outputs::Outputs;
 use crate::testing::{Cluster, Harness};
-use crate::{
-    CoreOptions, Input, Node, NodeCore, Outputs, Random, Router, RpcError, Time, messages,
-};
+use crate::{Node, Random, Router, RpcError, Time, messages};
 
 messages! {
     "look" struct Look { value: u64 } => "look_ok" struct LookOk {};

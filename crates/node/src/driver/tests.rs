@@ -6,7 +6,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{DriveError, Driver};
-use crate::{CoreOptions, Node, NodeCore, Random, Router, RpcError, messages};
+use crate::node_core::{CoreOptions, NodeCore};
+use crate::{Node, Random, Router, RpcError, messages};
 
 #[derive(Clone, Serialize, Deserialize)]
 struct Count {

@@ -6,11 +6,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::node_core::{CoreOptions, Input, NodeCore};
+use crate::outputs::Outputs;
 use crate::testing::Harness;
-use crate::{
-    CoreOptions, Failure, Input, Node, NodeCore, NodeId, Outputs, Random, RawBody, Router,
-    RpcError, Time, messages,
-};
+use crate::{Failure, Node, NodeId, Random, RawBody, Router, RpcError, Time, messages};
 
 #[derive(Clone, Serialize, Deserialize)]
 struct Note {

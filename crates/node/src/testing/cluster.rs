@@ -11,7 +11,9 @@ use glomers_protocol::{NodeId, RawValue, Request, RpcError};
 
 use super::violations::expect_no_violation;
 use crate::assertions::agreement::Agreements;
-use crate::{CoreOptions, Input, Node, NodeCore, Outputs, Random, Router, Time};
+use crate::node_core::{CoreOptions, Input, NodeCore};
+use crate::outputs::Outputs;
+use crate::{Node, Random, Router, Time};
 
 /// Several nodes on an in-memory network, under virtual time. A test that waits an hour takes no
 /// real time, and every run is identical.

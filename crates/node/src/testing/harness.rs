@@ -7,7 +7,9 @@ use glomers_protocol::{Envelope, Header, NodeId, Request, RpcError, write_body, 
 use super::violations::expect_no_violation;
 use crate::assertions::agreement::Agreements;
 use crate::incoming::{Incoming, Reply};
-use crate::{CoreOptions, Input, Node, NodeCore, Outputs, Random, Router, Time, rpc};
+use crate::node_core::{CoreOptions, Input, NodeCore};
+use crate::outputs::Outputs;
+use crate::{Node, Random, Router, Time, rpc};
 
 /// Drives a single node in a test. Time passes only when the test calls [`advance`](Self::advance).
 ///

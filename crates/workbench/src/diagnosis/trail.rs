@@ -1,12 +1,10 @@
 //! The result of a diagnosis: the cause of a failure, and the steps that led to it.
 
-use std::io::BufRead;
 use std::time::Duration;
 use std::{fmt, mem};
 
 use glomers_check::internal::CompactSort;
 use glomers_check::{Finding, Text, Validity, Value};
-use glomers_protocol::NodeId;
 use glomers_world::journal::Record;
 use serde::{Deserialize, Serialize};
 
@@ -23,7 +21,7 @@ use super::story::Story;
 pub(crate) use super::wording::name;
 use crate::plan::cases::Effect;
 use crate::text::count;
-use crate::trace::rows::{self, Log, Row, RowSources, microseconds};
+use crate::trace::rows::{Row, microseconds};
 
 /// The maximum number of steps in a trail. Further steps are only counted.
 const MAX_STEPS: usize = 24;
@@ -42,17 +40,14 @@ pub struct Trail {
     pub left_out: u64,
     /// The [cause](Self::cause), if there is one, followed by other relevant facts.
     pub conclusions: Vec<String>,
-    /// Public, so that `Trail { subject, ..trail }` compiles in other crates.
     #[serde(flatten)]
-    #[doc(hidden)]
-    pub details: Details,
+    pub(crate) details: Details,
 }
 
 /// The private fields of a [`Trail`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[doc(hidden)]
-pub struct Details {
+pub(crate) struct Details {
     /// The conclusions as structured text, which the run page turns into links. Stored in the
     /// results, but omitted from output for scripts.
     #[serde(default, skip_serializing)]
@@ -167,28 +162,19 @@ impl Trail {
         }
     }
 
-    /// Adds a few lines that the servers logged between the first key step and the last. `open`
-    /// returns a node's log, whose lines begin with their virtual time. Does nothing unless the run
-    /// had TCP traffic, or if called again.
-    pub fn add_log_lines<R: BufRead>(&mut self, mut open: impl FnMut(&NodeId) -> Option<R>) {
-        let Some(Excerpt { nodes, origin, .. }) = &self.details.excerpt else { return };
-        let log = |host: &NodeId| {
-            Some(Log { host: host.clone(), text: Box::new(open(host)?), origin_us: Some(0) })
-        };
-        let logs = nodes.iter().filter_map(log).collect();
-        let sources = RowSources { origin: *origin, logs, ..RowSources::default() };
-        self.add_rows(&mut rows::read(&mut std::iter::empty(), sources));
+    /// Which of its varied values the failure needs, as replays with their defaults have shown.
+    pub fn needed_values(&self) -> Option<&Text> {
+        self.details.varied.as_ref()
     }
 
     /// Whether [`add_rows`](Self::add_rows) can add anything.
-    #[doc(hidden)]
     pub fn takes_rows(&self) -> bool {
         let Details { excerpt, losses, stack_finder, .. } = &self.details;
         excerpt.is_some() || losses.end().is_some() || stack_finder.is_some()
     }
 
-    /// Like [`add_log_lines`](Self::add_log_lines), from the whole timeline.
-    #[doc(hidden)]
+    /// Adds steps from the timeline of the run, such as a few lines that the servers logged between
+    /// the first key step and the last. Does nothing if called again.
     pub fn add_rows(&mut self, rows: &mut dyn Iterator<Item = Row>) {
         let mut losses = mem::take(&mut self.details.losses);
         let mut finder = self.details.stack_finder.take();

@@ -45,8 +45,8 @@ impl<'a> Job<'a> {
         Self::on_clock(plan, journal, ClockKind::Virtual)
     }
 
-    /// In real time, the executor's nodes must be processes.
-    pub(crate) fn on_clock(plan: &'a CheckedPlan, journal: Journal, clock: ClockKind) -> Self {
+    /// A job on either clock. In real time, the executor's nodes must be processes.
+    pub fn on_clock(plan: &'a CheckedPlan, journal: Journal, clock: ClockKind) -> Self {
         let world = World::new(plan.world_options(clock), journal);
         Self {
             plan,
@@ -64,7 +64,6 @@ impl<'a> Job<'a> {
     }
 
     /// Calls `handler` with each event of the run.
-    #[doc(hidden)]
     pub fn on_event(self, handler: &'a mut dyn FnMut(&Event<'_>)) -> Self {
         Self { on_event: Some(handler), ..self }
     }

@@ -53,7 +53,7 @@ pub struct ClusterFile {
     /// The keys that its built-in servers and its runner supply, as TOML with the same tables.
     /// Those of the text override them.
     #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub(crate) expansion: String,
+    pub expansion: String,
     /// Arguments that are appended to the command `run` of the client or the test.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub arguments: Vec<String>,
@@ -106,7 +106,6 @@ impl ClusterFile {
 
     /// Checks the keys `faults` against the faults that can choose a node, and those that can
     /// choose a client or the test.
-    #[doc(hidden)]
     pub fn check_faults(&self, of_nodes: &[&str], of_drivers: &[&str]) -> Result<(), Mistake> {
         let definition = self.parse()?;
         let roles = definition.roles.iter().map(|role| (&role.faults, role.servers.is_empty()));
@@ -123,7 +122,6 @@ impl ClusterFile {
     }
 
     /// Whether the keys `faults` keep a random fault away from all servers.
-    #[doc(hidden)]
     pub fn spares_servers(&self, fault: &str) -> bool {
         let is_spared = |role: &Role| role.servers.is_empty() || !role.faults.allow(fault);
         self.parse().is_ok_and(|definition| definition.roles.iter().all(is_spared))
@@ -140,8 +138,7 @@ impl ClusterFile {
     }
 
     /// Whether it has a test that may fail under faults, and is then executed again.
-    #[doc(hidden)]
-    pub fn repeats_failing_test(&self) -> bool {
+    pub(crate) fn repeats_failing_test(&self) -> bool {
         self.test_options().is_some_and(|test| test.allows_failure && !test.runs_once)
     }
 
@@ -174,6 +171,11 @@ impl ClusterFile {
             return Err(Mistake::new(&self.text, 0..0, problem));
         }
         parse::definition(&self.text, &self.expansion)
+    }
+
+    /// Takes the results of `prepare` and `migrate` from another file with the same stores.
+    pub fn share_images(&mut self, other: &Self) {
+        self.images.clone_from(&other.images);
     }
 }
 

@@ -110,7 +110,6 @@ impl Expectation {
     }
 
     /// The limit in words: `below 400 ms`, `above 55%`.
-    #[doc(hidden)]
     pub fn limit_in_words(&self) -> String {
         let comparison = match self.comparison {
             Comparison::Less => "below ",

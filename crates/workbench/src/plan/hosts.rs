@@ -160,13 +160,11 @@ impl Plan {
     }
 
     /// Whether its cluster file has an operator command.
-    #[doc(hidden)]
-    pub fn has_operator_commands(&self) -> bool {
+    pub(crate) fn has_operator_commands(&self) -> bool {
         self.operator_commands().is_some_and(|commands| !commands.is_empty())
     }
 
     /// Whether the operations are executions of a cluster file's test program.
-    #[doc(hidden)]
     pub fn has_test(&self) -> bool {
         self.cluster.as_ref().and_then(ClusterFile::test_options).is_some()
     }
@@ -181,7 +179,6 @@ impl Plan {
     }
 
     /// The hosts that receive operations. Client `i` talks to number `i` modulo their count.
-    #[doc(hidden)]
     pub fn endpoints(&self) -> Vec<NodeId> {
         let endpoint = |host: PlannedHost| match host.kind {
             Kind::Node | Kind::Test => Some(host.name),
@@ -202,14 +199,12 @@ impl Plan {
 
     /// Whether the plan still tests the same system without the node at this index. If any node
     /// may be removed, all nodes are [endpoints](Self::endpoints).
-    #[doc(hidden)]
-    pub fn may_remove_node(&self, index: usize) -> bool {
+    pub(crate) fn may_remove_node(&self, index: usize) -> bool {
         self.may_remove(&self.nodes, index)
     }
 
     /// The number of nodes that remain when as many as possible are removed from the end.
-    #[doc(hidden)]
-    pub fn min_node_count(&self) -> usize {
+    pub(crate) fn min_node_count(&self) -> usize {
         let is_needed = |last: &usize| !self.may_remove(&self.nodes[..=*last], *last);
         (0..self.nodes.len()).rfind(is_needed).map_or(0, |last| last + 1)
     }

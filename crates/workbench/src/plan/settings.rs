@@ -164,7 +164,6 @@ impl Settings {
     }
 
     /// The name and raw value of each setting that was set.
-    #[doc(hidden)]
     pub fn entries(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }

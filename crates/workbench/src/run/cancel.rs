@@ -1,6 +1,6 @@
 //! Cancellation of runs and searches.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use glomers_check::Interrupt;
@@ -21,8 +21,7 @@ pub struct Cancel(Arc<State>);
 
 #[derive(Debug, Default)]
 struct State {
-    /// Nonzero once canceled.
-    flag: AtomicUsize,
+    is_canceled: AtomicBool,
     checkers: Interrupt,
     signal: Option<&'static AtomicUsize>,
     children: Mutex<Vec<Weak<State>>>,
@@ -51,7 +50,7 @@ impl Cancel {
 
     /// Cancels this token and its descendants, permanently.
     pub fn cancel(&self) {
-        self.0.flag.store(1, Ordering::SeqCst);
+        self.0.is_canceled.store(true, Ordering::SeqCst);
         self.children().iter().filter_map(Weak::upgrade).for_each(|child| Self(child).cancel());
         // After the flag, so that the verdict of an interrupted checker is always discarded.
         self.0.checkers.raise();
@@ -59,7 +58,7 @@ impl Cancel {
 
     /// Whether it was canceled, directly, through an ancestor or by a signal.
     pub fn is_canceled(&self) -> bool {
-        self.0.flag.load(Ordering::SeqCst) != 0 || self.signal().is_some()
+        self.0.is_canceled.load(Ordering::SeqCst) || self.signal().is_some()
     }
 
     /// The number of the signal that canceled it.
@@ -75,11 +74,6 @@ impl Cancel {
     /// The form that checkers poll.
     pub(crate) fn interrupt(&self) -> Interrupt {
         self.0.checkers.clone()
-    }
-
-    /// The form that the callbacks of earlier versions poll.
-    pub(crate) fn flag(&self) -> &AtomicUsize {
-        &self.0.flag
     }
 
     fn children(&self) -> MutexGuard<'_, Vec<Weak<State>>> {

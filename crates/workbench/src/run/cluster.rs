@@ -20,7 +20,8 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 use std::time::Duration;
 
-use glomers_node::{CoreOptions, CrashLoss, Node, NodeCore, Random, RawReply, Router};
+use glomers_node::sans_io::{CoreOptions, CrashLoss, NodeCore};
+use glomers_node::{Node, Random, RawReply, Router};
 use glomers_protocol::init::{Init, InitOk};
 use glomers_protocol::{Body, NodeId, RawBody, Request};
 use glomers_world::{

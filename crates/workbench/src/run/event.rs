@@ -95,7 +95,6 @@ pub enum Event<'a> {
     #[non_exhaustive]
     CasesFailed(&'a [CaseFailure]),
     /// The last event, with facts for the verdict. Logs omit it.
-    #[doc(hidden)]
     Ended(&'a Account),
 }
 

@@ -12,7 +12,7 @@ use std::rc::Rc;
 use glomers_node::Time;
 use glomers_protocol::NodeId;
 use glomers_protocol::text::list;
-use glomers_world::internal::{Miss, Payload, Secrets, misses, surroundings};
+use glomers_world::internal::{Miss, Payload, Secrets};
 use glomers_world::{ConnectionEvent, Side, World};
 
 use super::requests::status::database_error;
@@ -63,7 +63,7 @@ impl Obstacles {
         let state = Rc::<RefCell<State>>::default();
         let [of_payloads, of_connections, of_logs] = [&state; 3].map(Rc::clone);
 
-        let secrets = surroundings(world).secrets.clone();
+        let secrets = world.surroundings().secrets.clone();
         world.watch_payloads(move |payload| of_payloads.borrow_mut().read(payload, &secrets));
         world.watch_connections(move |now, connection, event| {
             let mut state = of_connections.borrow_mut();
@@ -90,7 +90,7 @@ impl Obstacles {
     pub(crate) fn sentences(&self, world: &mut World, period: RangeInclusive<Time>) -> Vec<String> {
         let state = self.state.borrow();
         let mut events = Vec::from_iter(state.errors.iter().cloned());
-        for (at, host, miss) in misses(world) {
+        for (at, host, miss) in world.misses() {
             events.push((at, self.describe(&host, &miss)));
         }
         for (at, host, port) in state.refusals.iter().filter(|it| !state.open_ports.contains(&it.2))

@@ -27,7 +27,6 @@
 //! search, which runs the origin with that many further seeds. The architecture is that of the
 //! machine on which the nodes ran as programs; on another one, the run may differ.
 
-mod released;
 pub(crate) mod triggers;
 
 use std::collections::BTreeMap;
@@ -41,8 +40,6 @@ use glomers_world::internal::stalls::Stalling;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-#[doc(hidden)]
-pub use self::released::story;
 use super::nemeses::adversary::pin_tactic;
 use super::nemeses::{ADVERSARY, script, stalling};
 use super::{CheckedPlan, PlanError, registry};
@@ -210,7 +207,6 @@ impl Replay {
     }
 
     /// Whether a sweep has aimed its fault at a request.
-    #[doc(hidden)]
     pub fn is_planned(&self) -> bool {
         self.origin.as_ref().is_some_and(|origin| origin.load.is_planned)
     }
@@ -221,7 +217,6 @@ impl Replay {
     }
 
     /// The same run, as found by the test that found `other`.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_origin_of(self, other: &Self) -> Self {
         Self { origin: other.origin.clone().or(self.origin), ..self }
@@ -236,18 +231,16 @@ impl Replay {
     }
 
     /// How many seeds a regression test searches after this replay.
-    #[doc(hidden)]
     pub fn search_seeds(&self) -> u64 {
         self.search.as_ref().map_or(0, |search| search.seeds)
     }
 
     /// The architecture on which the nodes ran as programs, if that was recorded.
-    #[doc(hidden)]
     pub fn architecture(&self) -> Option<&str> {
         self.architecture.as_deref()
     }
 
-    #[doc(hidden)]
+    /// Records the architecture on which the nodes ran as programs.
     #[must_use]
     pub fn with_architecture(self, architecture: Option<&str>) -> Self {
         Self { architecture: architecture.map(str::to_owned), ..self }

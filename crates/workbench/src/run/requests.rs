@@ -21,7 +21,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
-use glomers_world::internal::{Payload, Secrets, surroundings};
+use glomers_world::internal::{Payload, Secrets};
 use glomers_world::{Side, World};
 
 pub(crate) use self::decoder::{Content, Decoder};
@@ -170,7 +170,7 @@ pub(crate) struct Reading {
 
 impl Tracker {
     fn new(world: &mut World, decoder: &Decoder) -> Self {
-        let secrets = surroundings(world).secrets.clone();
+        let secrets = world.surroundings().secrets.clone();
         Self { decoder: decoder.clone(), secrets, ..Self::default() }
     }
 

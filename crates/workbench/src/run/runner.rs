@@ -8,7 +8,6 @@ mod failures;
 mod history;
 mod startup;
 
-use std::borrow::Cow;
 use std::cell::RefCell;
 use std::mem;
 use std::rc::Rc;
@@ -18,7 +17,6 @@ use std::time::Duration;
 use glomers_check::{Mode, Operation, OperationKind};
 use glomers_node::{Random, Time};
 use glomers_protocol::NodeId;
-use glomers_world::internal::{end_long_tail, end_stale_reads, limit_copies, work};
 use glomers_world::{ClockKind, DeliveryOrder, ExitReport, World};
 
 use super::CheckedPlan;
@@ -47,7 +45,7 @@ const CANCEL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A run in progress.
 pub struct Runner<'a> {
-    plan: Cow<'a, CheckedPlan>,
+    plan: &'a CheckedPlan,
     workload: Workload,
     world: World,
     cluster: Cluster,
@@ -122,40 +120,12 @@ impl<'a> Runner<'a> {
         // A limit of the user's replaces the whole default, and Maelstrom has none.
         let has_default_limit = plan.message_limit.is_none() && mode == Mode::Strict;
         if has_default_limit && plan.has(Behavior::LIMITED_COPIES) {
-            limit_copies(&mut world);
+            world.limit_copies();
         }
         let workload = plan.workload(mode);
-        Self::with_workload(Cow::Borrowed(plan), world, hosting, workload, observer, signal)
-    }
-
-    /// Prepares a run of an unchecked plan.
-    ///
-    /// # Panics
-    /// If the plan is invalid.
-    #[doc(hidden)]
-    pub fn new(
-        plan: &'a Plan,
-        world: World,
-        hosting: Hosting,
-        workload: Workload,
-        observer: &'a mut dyn Observer,
-        signal: &'a AtomicUsize,
-    ) -> Self {
-        let plan = Cow::Owned(CheckedPlan::or_panic(plan));
-        Self::with_workload(plan, world, hosting, workload, observer, signal)
-    }
-
-    fn with_workload(
-        plan: Cow<'a, CheckedPlan>,
-        world: World,
-        hosting: Hosting,
-        workload: Workload,
-        observer: &'a mut dyn Observer,
-        signal: &'a AtomicUsize,
-    ) -> Self {
         Self {
-            cluster: Cluster::new(&plan, hosting, workload.set_up.clone()),
-            clients: Clients::new(&plan),
+            cluster: Cluster::new(plan, hosting, workload.set_up.clone()),
+            clients: Clients::new(plan),
             nemesis: Nemesis::default(),
             test: None,
             requests: None,
@@ -193,12 +163,12 @@ impl<'a> Runner<'a> {
     }
 
     /// Ends the run as interrupted once `cancel` is canceled, or after `max_work`.
-    pub(crate) fn until(self, cancel: &'a Cancel, max_work: Option<u64>) -> Self {
+    #[must_use]
+    pub fn until(self, cancel: &'a Cancel, max_work: Option<u64>) -> Self {
         Self { cancel: Some(cancel), max_work, ..self }
     }
 
     /// Ends the run as interrupted, this long after its first operation could start.
-    #[doc(hidden)]
     #[must_use]
     pub fn stop_at(self, elapsed: Option<Duration>) -> Self {
         Self { stop_at: elapsed.map(|elapsed| Time::ZERO + elapsed), ..self }
@@ -237,7 +207,7 @@ impl<'a> Runner<'a> {
     }
 
     fn run_phases(&mut self) -> Result<(), Stop> {
-        nemeses::check(&self.plan, self.cluster.node_kind())?;
+        nemeses::check(self.plan, self.cluster.node_kind())?;
         self.start_nodes()?;
         self.set_up_nodes()?;
         let mut generator = self.generator();
@@ -259,7 +229,7 @@ impl<'a> Runner<'a> {
                 self.record_step(step)?;
             }
             self.clients.follow_members(&mut self.cluster, &mut self.world);
-            let aim = self.nemesis.aim(&self.plan);
+            let aim = self.nemesis.aim(self.plan);
             self.clients.free.favor(aim, self.plan.nodes.len());
             let calm = self.nemesis.calm();
             self.clients.free.calm = calm;
@@ -311,10 +281,10 @@ impl<'a> Runner<'a> {
         let Some(mut generator) = self.workload.final_generator.take() else { return Ok(()) };
         // Late messages could fail the final reads of a correct node.
         if self.plan.has(Behavior::BOUNDED_FINAL_LATENCY) {
-            end_long_tail(&mut self.world);
+            self.world.end_long_tail();
         }
-        if allows_stale_commits(&self.plan) {
-            end_stale_reads(&mut self.world);
+        if allows_stale_commits(self.plan) {
+            self.world.end_stale_reads();
         }
         self.observer.event(&Event::Recovering { pause: self.plan.recovery });
         self.idle_for(self.plan.recovery, &mut generator)?;
@@ -357,7 +327,7 @@ impl<'a> Runner<'a> {
 
     /// Processes the results of the last turn, unless the run must end early.
     fn process_completions(&mut self, generator: &mut dyn Generator) -> Result<(), Stop> {
-        let is_spent = self.max_work.is_some_and(|max| work(&self.world) > max)
+        let is_spent = self.max_work.is_some_and(|max| self.world.work() > max)
             && self.reported_assertions == 0
             && !self.observer.has_failed();
         let has_read_data = self.snapshots.as_ref().is_some_and(SnapshotReader::is_done);
@@ -460,7 +430,7 @@ impl<'a> Runner<'a> {
             let circumstances = Circumstances {
                 is_after_fault: !self.nemesis.is_idle_for(FAULT_AFTERMATH, self.elapsed()),
                 disrupted_until: self.nemesis.disrupted_until(),
-                backoff: self.nemesis.backoff(&self.plan, self.elapsed()),
+                backoff: self.nemesis.backoff(self.plan, self.elapsed()),
             };
             if let Some(exit) = self.cluster.observe_exit(&mut self.world, exit, &circumstances) {
                 self.observer.event(&Event::NodeExited { exit: &exit });

@@ -34,13 +34,12 @@ use std::path::Path;
 use std::{fs, io};
 
 use glomers_protocol::NodeId;
+use glomers_world::internal::Secrets;
 use glomers_world::internal::folders::Folders;
-use glomers_world::internal::{Secrets, publish_ports, surroundings};
 use glomers_world::{ExitReport, HostIndex, HostSpec, ProcessSpec, SpawnError, TcpOptions, World};
 use serde_json::json;
 
 pub use self::command::ServerCommand;
-#[doc(hidden)]
 pub use self::folders::UNPRIVILEGED_ID;
 pub use self::logs::Announcement;
 pub(crate) use self::logs::LAUNCHER_PREFIX;
@@ -107,7 +106,7 @@ impl Servers {
     ) -> Result<Self, SpawnError> {
         let mut servers = Self::with_logs(file, nodes, Logs::of(world))
             .map_err(|mistake| spawn_error(&nodes[0], file, &mistake))?;
-        let surroundings = surroundings(world);
+        let surroundings = world.surroundings();
         (surroundings.secrets, surroundings.aliases) = (servers.secrets(), servers.role_names());
         if surroundings.is_refined {
             servers.masked.clone_from(&surroundings.secrets);
@@ -148,7 +147,7 @@ impl Servers {
             (options.test, options.localhost) = (Some(TEST.into()), test.localhost.clone());
         }
         world.enable_tcp(options);
-        publish_ports(world, self.definition.ports.clone());
+        world.publish_ports(self.definition.ports.clone());
     }
 
     fn secrets(&self) -> Secrets {

@@ -16,7 +16,7 @@ use glomers_protocol::text::escape;
 use glomers_world::{DelayBounds, DeliveryOrder, HostIndex, HostRole, Scheduler, Waiting};
 
 use crate::executor::{Cancel, ExecuteError, Executor, Job};
-use crate::plan::{Plan, PlannedDelay};
+use crate::plan::PlannedDelay;
 use crate::run::CheckedPlan;
 use crate::run::replay::Replay;
 use crate::text::count;
@@ -72,29 +72,10 @@ pub fn explore(
 ) -> Result<Orders, ExecuteError> {
     let first = executor.run(Job::new(plan).with_history())?;
     let replay = Replay::of_recorded_run(plan, &first.history, &first.conclusion.faults)?;
-    explore_with(replay.plan(), bounds, executor.cancel(), progress, &mut |plan, order, cancel| {
-        match executor.clone().until(cancel).run(Job::new(plan).in_order(order)) {
-            Err(ExecuteError::Canceled) => Ok(None),
-            run => Ok(Some(run?.conclusion)),
-        }
-    })
-}
-
-/// Runs a plan in one delivery order. May return `None` once the token is canceled.
-type RunOrder<'a, E> =
-    dyn FnMut(&CheckedPlan, DeliveryOrder, &Cancel) -> Result<Option<Conclusion>, E> + 'a;
-
-/// The search itself. The plan must list its operations, whose times are ignored.
-pub(crate) fn explore_with<E>(
-    plan: &Plan,
-    bounds: Bounds,
-    cancel: &Cancel,
-    progress: &mut dyn FnMut(&Orders),
-    run: &mut RunOrder<'_, E>,
-) -> Result<Orders, E> {
-    let mut plan = plan.clone();
+    let mut plan = replay.plan().clone();
     plan.operations.iter_mut().flatten().for_each(|operation| operation.at = Duration::ZERO);
-    let replay = Replay::new(plan).unwrap_or_else(|error| panic!("invalid plan: {error}"));
+    let replay = Replay::new(plan)?;
+    let cancel = executor.cancel();
     let search = Rc::new(RefCell::new(Search::new(bounds.deliveries)));
     let mut orders = Orders {
         operations: replay.plan().operations.as_ref().map_or(0, Vec::len),
@@ -111,8 +92,11 @@ pub(crate) fn explore_with<E>(
         let scheduler = Explorer { search: Rc::clone(&search), redundant: redundant.clone() };
         let delays = DelayBounds { least: Duration::from_nanos(1), most: Duration::from_micros(1) };
         let order = DeliveryOrder::Scheduled(Box::new(scheduler), delays);
-        let conclusion =
-            if cancel.is_canceled() { None } else { run(replay.checked(), order, &redundant)? };
+        let job = Job::new(replay.checked()).in_order(order);
+        let conclusion = match executor.clone().until(&redundant).run(job) {
+            Err(ExecuteError::Canceled) => None,
+            run => Some(run?.conclusion),
+        };
         if cancel.is_canceled() {
             break;
         }

@@ -98,7 +98,6 @@ impl Inevitability {
     ///
     /// # Errors
     /// As [`Executor::for_each`].
-    #[doc(hidden)]
     pub fn find_briefly(
         executor: &Executor<'_>,
         max_runs: u64,
@@ -130,7 +129,7 @@ impl Inevitability {
     }
 
     /// `run_all` runs the plans for one moment, and returns their failures.
-    pub(crate) fn search(
+    fn search(
         max_runs: u64,
         replay: &Replay,
         failure: &Failure,

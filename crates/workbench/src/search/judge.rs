@@ -31,7 +31,8 @@ use glomers_world::HAS_SUPERVISOR;
 
 pub(crate) use self::baselines::{Baselines, calm, reseeded, with_readings};
 use self::controls::{Choice, Evidence, blame};
-pub(crate) use self::policy::{LONG_RECOVERY, Policy, without_faults};
+pub use self::policy::without_faults;
+pub(crate) use self::policy::{LONG_RECOVERY, Policy};
 use self::runs::Runs;
 use crate::executor::{ExecuteError, Executor, Job};
 use crate::plan::cases::{CaseResult, CaseVerdict, DataCheck, Flaw, Reason, Ruling};

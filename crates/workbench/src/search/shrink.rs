@@ -36,8 +36,6 @@ use std::cell::Cell;
 use std::fmt;
 use std::ops::ControlFlow;
 
-use glomers_world::LinkDelay;
-
 use self::passes::{FIRST_PASSES, PASSES, Pass, Position};
 use self::scenario::Scenario;
 use self::trials::{Trials, Tried};
@@ -47,7 +45,7 @@ use crate::executor::{ExecuteError, Executor, Finished, Job};
 use crate::plan::Plan;
 use crate::run::CheckedPlan;
 use crate::run::replay::Replay;
-use crate::verdict::{Conclusion, Failure};
+use crate::verdict::Failure;
 
 /// The default limit on the number of runs.
 pub const DEFAULT_MAX_RUNS: u64 = 5_000;
@@ -81,21 +79,6 @@ impl fmt::Display for Size {
             count(faults, "fault"),
             count(nodes, "node")
         )
-    }
-}
-
-/// The outcome of one run.
-#[derive(Debug, Clone, Default)]
-pub struct Attempt {
-    /// How it failed, if it did.
-    pub failure: Option<Failure>,
-    /// The delay of each message between nodes, if known.
-    pub delays: Option<Vec<LinkDelay>>,
-}
-
-impl From<Conclusion> for Attempt {
-    fn from(conclusion: Conclusion) -> Self {
-        Self { failure: conclusion.failure, delays: conclusion.delays }
     }
 }
 
@@ -194,13 +177,14 @@ impl Shrinker {
         max_runs: u64,
     ) -> Result<Self, NotRepeated> {
         if !first.failure().is_some_and(|found| failure.is_shown_by(found)) {
-            return Err(NotRepeated { expected: failure.clone(), found: first.attempt.failure });
+            return Err(NotRepeated { expected: failure.clone(), found: first.failure });
         }
         Ok(Self {
             expected: TriedRun {
                 is_inconclusive: first.is_inconclusive,
                 broken_levels: first.broken_levels.clone(),
-                ..Attempt { failure: Some(failure.clone()), delays: None }.into()
+                failure: Some(failure.clone()),
+                ..TriedRun::default()
             },
             smallest: Smallest {
                 scenario: Scenario::of(replay.checked()),
@@ -233,7 +217,7 @@ impl Shrinker {
         self.run_with(progress, &mut |plans, see| executor.for_each(plans, run, see))
     }
 
-    pub(crate) fn run_with(
+    fn run_with(
         mut self,
         progress: &mut dyn FnMut(Progress),
         run_plans: &mut RunPlans<'_>,

@@ -15,8 +15,7 @@
 //! - `doubts`: the seeds that are unknown, or valid only with an excuse;
 //! - `report`: the failures in groups, and the verdict; `effects`: what each strategy did;
 //! - `tried`: the planned faults of one seed; `coverage` and `grid`: those of all seeds;
-//! - `table`: the events by faults, from which a workload gets its episodes;
-//! - `released`: sweeps of a plan without a probe.
+//! - `table`: the events by faults, from which a workload gets its episodes.
 
 pub(crate) mod acceptance;
 pub(crate) mod backlog;
@@ -32,7 +31,6 @@ pub(crate) mod limits;
 pub(crate) mod probe;
 pub(crate) mod problems;
 mod promise;
-mod released;
 pub(crate) mod report;
 pub(crate) mod rows;
 mod seed;
@@ -57,7 +55,6 @@ pub use self::behavior::{Behavior, Coverage};
 pub use self::goals::Goals;
 pub use self::limits::Swarm;
 use self::problems::Problem;
-pub use self::released::{sweep, vary, with_default_faults};
 pub use self::report::{Group, Report};
 pub use self::seed::Seed;
 use self::tried::{EpisodeResult, ServiceResult, TrialResult};
@@ -115,23 +112,18 @@ pub struct SeedResult {
     #[serde(default, skip_serializing_if = "Goals::is_empty")]
     pub goals: Goals,
     /// What the run did not test. A sweep needs a valid run that lacks nothing.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub untested: Option<Untested>,
     /// The first part of the fault script that was left out, in a sentence.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub omission: Option<String>,
     /// How often a thread was stalled, if the run looked for races.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stalls: Option<u64>,
     /// The kinds of stalls that were impossible, in a sentence.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stall_restriction: Option<String>,
     /// What it tried, if the sweep has planned its faults.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<ServiceResult>,
     /// Which episodes it tried.
@@ -141,7 +133,6 @@ pub struct SeedResult {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub excused_exits: Vec<String>,
     /// The messages of the test program's failures that a fault explains.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub allowed_failures: Vec<String>,
     /// The cases of a test program that met a fault, or failed.
@@ -154,23 +145,18 @@ pub struct SeedResult {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unrepeatable: Option<String>,
     /// What would decide the run, or rule out a choice that its failure may need.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hint: Option<String>,
     /// What tells its failure from others of the same kind.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub symptom: Option<String>,
     /// Its first faults as lines of a script, if it has failed.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub faults: Vec<String>,
     /// What became of its operator commands.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub commands: Vec<CommandTally>,
     /// Whether it is valid only with a longer recovery time.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub recovered_slowly: bool,
 }
@@ -208,12 +194,6 @@ impl From<Verdict> for Validity {
 }
 
 impl SeedResult {
-    /// The result of a run with this seed.
-    pub fn new(seed: u64, variation: String, conclusion: &Conclusion, behavior: Behavior) -> Self {
-        let is_varied = !variation.is_empty();
-        Self { variation, behaviour: behavior, ..Self::of_run(seed, conclusion, is_varied) }
-    }
-
     /// The result of a seed. No search fails one in another way, and only the accepted failures
     /// change its verdict.
     pub(crate) fn of<T>(seed: u64, judged: &Judged<T>, is_varied: bool) -> Self {

@@ -7,7 +7,6 @@ use glomers_check::{Finding, Operation, Validity, Value};
 #[cfg(doc)]
 use super::Simulation;
 use crate::diagnosis::trail::Trail;
-use crate::released::is_old_wording;
 use crate::run::replay::Replay;
 use crate::verdict::perf::Latencies;
 use crate::verdict::{self, Failure, Warning};
@@ -70,7 +69,7 @@ impl Outcome {
         let is_found = self.sentence.contains(text)
             || self.findings.iter().any(|finding| finding.contains(text));
         let mut kinds = self.failure.iter().flat_map(Failure::short_kinds);
-        let has_kind = kinds.any(|kind| kind == text || is_old_wording(text, kind));
+        let has_kind = kinds.any(|kind| kind == text);
         assert!(is_found || has_kind, "no finding matches {text:?}: {}", self.describe());
         self
     }

@@ -31,22 +31,16 @@ pub struct Reader {
     /// The index of the invocation in the previous record, if there was one.
     invocation: Option<u64>,
     fates: Fates,
-    ignores_new_fates: bool,
+    ignores_fates: bool,
 }
 
 impl Reader {
     /// A reader that skips all deliveries and drops, and therefore holds no messages.
     pub fn without_fates() -> Self {
-        Self { ignores_new_fates: true, ..Self::default() }
-    }
-
-    /// Skips the deliveries and drops of messages that are sent from now on.
-    pub fn ignore_new_fates(&mut self) {
-        self.ignores_new_fates = true;
+        Self { ignores_fates: true, ..Self::default() }
     }
 
     /// Whether a record is the sending of a message. This is cheaper than reading it.
-    #[doc(hidden)]
     pub fn is_sending(record: &Record) -> bool {
         matches!(record.entry, Entry::Sent { .. })
     }
@@ -90,7 +84,7 @@ impl Reader {
                     body,
                     header: OnceLock::new(),
                 });
-                if !self.ignores_new_fates {
+                if !self.ignores_fates {
                     self.fates.sent(&message);
                 }
                 EventKind::Sent(message)

@@ -21,8 +21,8 @@ use super::facts::{Execution, Policy};
 use super::last_errors::{LastError, SpinningNode};
 use super::rulings::rule_without_runs;
 use super::run_facts::OperationCounts;
+use crate::plan::HostKind;
 use crate::plan::expectation::Expectation;
-use crate::plan::{HostKind, Plan};
 use crate::run::account::Account;
 use crate::run::{CheckedPlan, Ending, Event};
 
@@ -82,15 +82,6 @@ enum Location {
 }
 
 impl Analysis {
-    /// The checkers for a plan that was not checked before.
-    ///
-    /// # Panics
-    /// If the plan is invalid.
-    #[doc(hidden)]
-    pub fn new(plan: &Plan, mode: Mode) -> Self {
-        Self::of(&CheckedPlan::or_panic(plan), mode)
-    }
-
     /// The checkers for this plan, on the calling thread.
     pub fn of(plan: &CheckedPlan, mode: Mode) -> Self {
         Self::until(plan, mode, Interrupt::default())
@@ -240,6 +231,7 @@ mod tests {
     use glomers_world::{NetworkStatistics, Properties, ProtocolViolations};
 
     use super::*;
+    use crate::plan::Plan;
     use crate::run::Lateness;
     use crate::verdict::RunFacts;
     use crate::workloads::clients::{ReplyLog, TIMED_OUT};

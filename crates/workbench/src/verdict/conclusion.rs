@@ -2,7 +2,6 @@
 
 use glomers_check::{Finding, FindingKind, Mode, Validity, Value};
 use glomers_node::Time;
-use glomers_world::internal::has_stale_reads;
 use glomers_world::journal::Record;
 use glomers_world::{JournalError, LinkDelay, ModelLimit, NetworkStatistics, Properties};
 
@@ -20,6 +19,7 @@ use crate::diagnosis;
 use crate::diagnosis::trail::Trail;
 use crate::plan::cases::{CaseVerdict, Effect};
 use crate::plan::{FaultScript, Plan};
+use crate::run::nemeses::STALL;
 use crate::run::{Ended, Ending};
 
 /// How a run ended, its verdict and its metrics.
@@ -74,7 +74,6 @@ pub struct Conclusion {
     /// The journal, if it was kept in memory.
     pub journal: Option<Vec<u8>>,
     /// What the verdict was decided from.
-    #[doc(hidden)]
     pub facts: Facts,
 }
 
@@ -108,7 +107,7 @@ impl Conclusion {
             notes: world.notes().to_vec(),
             model_limits: model_limits.clone(),
             traffic: world.traffic(),
-            has_stale_reads: has_stale_reads(&world),
+            has_stale_reads: world.has_stale_reads(),
             has_sockets: world.has_tcp(),
             socket_totals: tcp.into_iter().chain(udp).collect(),
             // The limits apply to complete runs.
@@ -245,6 +244,21 @@ impl Conclusion {
         let mut rulings = self.facts.rulings.iter();
         self.validity == Validity::Unknown
             && rulings.any(|ruling| ruling.reason.verdict() == CaseVerdict::Review)
+    }
+
+    /// The [work](glomers_world::World::work) that the programs of the run have done.
+    pub fn work(&self) -> u64 {
+        self.facts.account.work
+    }
+
+    /// Whether a thread of some node has taken over from another, since the first operation.
+    pub fn has_thread_switches(&self) -> bool {
+        self.facts.account.thread_switches > 0
+    }
+
+    /// Whether a thread has stalled.
+    pub fn has_stalls(&self) -> bool {
+        self.facts.account.faults.iter().any(|fault| fault.name == STALL)
     }
 }
 

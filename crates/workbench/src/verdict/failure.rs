@@ -88,7 +88,6 @@ impl Failure {
     }
 
     /// A text that is equal for the failures that a sweep reports as one.
-    #[doc(hidden)]
     pub fn identity(&self) -> String {
         self.symptom.clone().unwrap_or_else(|| self.to_string())
     }

@@ -7,7 +7,6 @@ use std::time::Duration;
 use glomers_check::{Finding, RemarkKind, Validity};
 use glomers_protocol::NodeId;
 use glomers_protocol::internal::node_or_host;
-use glomers_world::internal::spin_duration;
 use glomers_world::{
     LoggedError, ProtocolViolations, StuckThread, ViolationKind, World, client_name,
 };
@@ -62,7 +61,7 @@ pub(crate) fn find_spinning(
     let hosts = nodes.flat_map(|node| [node.clone(), client_name(node)]);
     let spinning = |id: NodeId| {
         let host = world.find(&id)?;
-        if spin_duration(world, host) < MIN_REPORTED_SPIN {
+        if world.spin_duration(host) < MIN_REPORTED_SPIN {
             return None;
         }
         Some((id, world.spinning_thread(host)?))

@@ -16,7 +16,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_check::{Operation, OperationKind, Value};
-use glomers_node::{CoreOptions, Node, NodeCore, RawReply, Time};
+use glomers_node::sans_io::{CoreOptions, NodeCore};
+use glomers_node::{Node, RawReply, Time};
 use glomers_protocol::{Body, NodeId, RawBody, RpcError};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize, Serializer};

@@ -96,7 +96,6 @@ pub trait Generator {
     fn next(&mut self, context: &mut Context<'_>) -> Next;
 
     /// An operation that starts now, whatever the rate of the plan is.
-    #[doc(hidden)]
     fn next_unpaced(&mut self, _: &Context<'_>) -> Option<OperationRequest> {
         None
     }

@@ -8,12 +8,13 @@ use glomers_check::Mode;
 use glomers_node::{Node, Router, RpcError, Time, messages};
 use glomers_workbench::Simulation;
 use glomers_workbench::executor::{Executor, Job};
+use glomers_workbench::internal::{Campaign, Limits};
 use glomers_workbench::plan::{Plan, numbered_nodes};
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::replay::Replay;
 use glomers_workbench::search::shrink::{Shrinker, TriedRun};
-use glomers_workbench::search::sweep::{SeedResult, Swarm, Verdict, sweep};
+use glomers_workbench::search::sweep::{SeedResult, Swarm, Verdict};
 
 messages! {
     "add" struct Add { element: u64 } => "add_ok" struct AddOk {};
@@ -55,13 +56,15 @@ fn slow_set(delay_s: u64) -> impl Fn(Node) -> Router<SlowSet> + Clone {
 fn result(delay_s: u64, may_wait: bool) -> SeedResult {
     let nodes = || Hosting::in_process(slow_set(delay_s));
     let mut plan = Plan { nodes: numbered_nodes(1), ..Plan::new("g-set", 0) };
-    (plan.time_limit, plan.load.waits_for_recovery) = (Duration::from_secs(5), may_wait);
+    plan.time_limit = Duration::from_secs(5);
+    let limits = Limits { fixes_recovery: !may_wait, ..Limits::only(Swarm::ALL) };
     let mut last = None;
     let see = |result| {
         last = Some(result);
         ControlFlow::Continue(())
     };
-    sweep(&Executor::new(&nodes, Mode::Strict), &plan, Swarm::ALL, [0], see).expect("it runs");
+    let executor = Executor::new(&nodes, Mode::Strict);
+    Campaign::unprobed(plan, limits).run(&executor, [0], see).expect("it runs");
     last.expect("the seed has a result")
 }
 

@@ -7,12 +7,13 @@ use std::time::Duration;
 use glomers_check::{Mode, Validity};
 use glomers_node::{ErrorCode, Node, Router, RpcError, messages};
 use glomers_workbench::executor::{Executor, Job};
+use glomers_workbench::internal::{Campaign, Limits};
 use glomers_workbench::plan::{Plan, numbered_nodes};
 use glomers_workbench::regressions::{Calibration, Regression};
 use glomers_workbench::run::cluster::Hosting;
 use glomers_workbench::run::replay::Replay;
 use glomers_workbench::run::{CheckedPlan, nemeses};
-use glomers_workbench::search::sweep::{Swarm, vary};
+use glomers_workbench::search::sweep::Swarm;
 
 messages! {
     "echo" struct Echo { echo: String } => "echo_ok" struct EchoOk { echo: String };
@@ -165,13 +166,13 @@ fn a_replay_has_the_trace_hash_of_its_run() {
         time_limit: Duration::from_secs(6),
         ..Plan::new("echo", 0)
     };
+    let campaign = Campaign::unprobed(test, Limits::only(Swarm::ALL));
     for seed in 0..20 {
-        let (plan, variation) = vary(&test, Swarm::ALL, seed);
-        let plan = CheckedPlan::new(plan).expect("a valid plan");
+        let plan = campaign.seed(seed).expect("a valid plan").plan().clone();
         let first = run(&plan);
         let again = run(Replay::of_run(&plan, &first.history, &first.conclusion.faults).checked());
         let difference = first.history.iter().zip(&again.history).find(|(one, other)| one != other);
-        assert_eq!(difference, None, "seed {seed}: {variation}");
+        assert_eq!(difference, None, "seed {seed}");
         assert_eq!(again.conclusion.trace_hash, first.conclusion.trace_hash, "seed {seed}");
     }
 }

@@ -109,12 +109,11 @@ fn a_lost_value_is_named() {
 }
 
 #[test]
-fn a_failure_is_matched_by_its_kind_and_by_the_wording_of_earlier_versions() {
+fn a_failure_is_matched_by_its_kind() {
     let outcome = run(&busy("broadcast", 2), Behavior::Forgets);
     let matches =
         |text| catch_unwind(AssertUnwindSafe(|| _ = outcome.assert_invalid(text))).is_ok();
-    assert_eq!(["lost", "is lost", "Element 3 is lost"].map(matches), [true; 3]);
-    assert_eq!(["duplicated", "The id 1 was given to", "is stale"].map(matches), [false; 3]);
+    assert_eq!(["lost", "duplicated", "stale"].map(matches), [true, false, false]);
 }
 
 #[test]

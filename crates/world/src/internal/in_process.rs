@@ -4,11 +4,11 @@ use std::cell::RefCell;
 use std::io::Write;
 use std::sync::OnceLock;
 
-use glomers_node::sans_io::Report;
-use glomers_node::{LineCore, Time, log_to};
+use glomers_node::Time;
+use glomers_node::sans_io::{LineCore, Report, log_to};
 use tracing::{Dispatch, dispatcher};
 
-use crate::{ExitStatus, Rest, SteppedProgram, VirtualLog};
+use crate::{ExitStatus, StepOutcome, SteppedProgram, VirtualLog};
 
 /// The exit status of a node that rejects its arguments.
 pub const BAD_ARGUMENTS: u8 = 254;
@@ -30,14 +30,18 @@ impl InProcess {
 }
 
 impl SteppedProgram for InProcess {
-    fn step(&mut self, now: Time, input: &[u8], stdout: &mut Vec<u8>) -> Rest {
+    fn step(&mut self, now: Time, input: &[u8], stdout: &mut Vec<u8>) -> StepOutcome {
         let started_at = *self.started_at.get_or_insert(now);
         let core = match &mut self.core {
             Ok(core) => core,
             Err(error) => {
                 let log_end = self.log.write(now, error.as_bytes());
                 let exit = Some(ExitStatus::Exited(BAD_ARGUMENTS.into()));
-                return Rest { exit, violations: log_end.into_iter().collect(), ..Rest::default() };
+                return StepOutcome {
+                    exit,
+                    violations: log_end.into_iter().collect(),
+                    ..StepOutcome::default()
+                };
             }
         };
         let own_now = Time::ZERO + now.since(started_at);
@@ -53,10 +57,10 @@ impl SteppedProgram for InProcess {
             }
         });
         stdout.append(core.printed());
-        Rest {
+        StepOutcome {
             deadline: core.deadline().map(|deadline| started_at + deadline.since(Time::ZERO)),
             violations: self.log.write(now, &logged).into_iter().collect(),
-            ..Rest::default()
+            ..StepOutcome::default()
         }
     }
 

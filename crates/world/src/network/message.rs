@@ -2,7 +2,8 @@
 
 use std::rc::Rc;
 
-use glomers_node::{SentBody, Time};
+use glomers_node::Time;
+use glomers_node::sans_io::SentBody;
 
 use super::{DropReason, Endpoint};
 use crate::ids::HostIndex;

@@ -40,7 +40,6 @@ pub struct HostSpec {
     /// Environment variables, which override the inherited ones.
     pub variables: Vec<(String, String)>,
     /// Its folders. Only a [container](crate::MachineModel::Container) has system folders.
-    #[doc(hidden)]
     pub folders: Folders,
 }
 

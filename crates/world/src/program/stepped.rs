@@ -49,26 +49,22 @@ pub trait SteppedProgram: fmt::Debug {
 
     /// The supervised process, if the program is one. The world uses it for the program's sockets,
     /// clock and disk.
-    #[doc(hidden)]
     fn process(&self) -> Option<&Process> {
         None
     }
 
     /// Like [`process`](Self::process).
-    #[doc(hidden)]
     fn process_mut(&mut self) -> Option<&mut Process> {
         None
     }
 
     /// Replaces the program's limit of CPU time, if it has one.
-    #[doc(hidden)]
     fn set_cpu_limit(&mut self, _limit: Duration) {}
 
     /// Keeps this much of the time before its next step from passing on the program's clocks.
     fn skip_time(&mut self, _duration: Duration) {}
 
     /// A thread that spins, and for how long, if the program has printed nothing since it began.
-    #[doc(hidden)]
     fn silent_spin(&self, _now: Time) -> Option<(StuckThread, Duration)> {
         None
     }
@@ -80,7 +76,6 @@ pub trait SteppedProgram: fmt::Debug {
     fn kill(&mut self) -> io::Result<()>;
 
     /// Like [`kill`](Self::kill), for a program whose loss depends on the time since its last step.
-    #[doc(hidden)]
     fn kill_at(&mut self, _now: Time) -> io::Result<()> {
         self.kill()
     }

@@ -4,10 +4,9 @@
 use std::cell::RefCell;
 
 use glomers_node::protocol::{Body, Request};
+use glomers_node::sans_io::{CoreOptions, NodeCore};
 use glomers_node::services::{CasOk, ReadOk, WriteOk};
-use glomers_node::{
-    CoreOptions, ErrorCode, Json, Node, NodeCore, NodeId, Random, RawValue, Router, RpcError,
-};
+use glomers_node::{ErrorCode, Json, Node, NodeId, Random, RawValue, Router, RpcError};
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 

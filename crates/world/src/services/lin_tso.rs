@@ -2,8 +2,9 @@
 
 use std::cell::Cell;
 
+use glomers_node::sans_io::NodeCore;
 use glomers_node::services::{Ts, TsOk};
-use glomers_node::{NodeCore, Router, RpcError};
+use glomers_node::{Router, RpcError};
 
 use super::Definition;
 

@@ -2,11 +2,11 @@
 //! with none.
 //!
 //! Maelstrom's services echo whatever id they were sent, and null if there was none. A
-//! [`NodeCore`](glomers_node::NodeCore) is stricter, which is right for a node: it refuses an id
-//! that is a fraction, a list or an object, does not answer a message without an id, and treats one
-//! with `in_reply_to` as a reply. So an unusual request reaches the core with a stand-in id, and
-//! the original id is restored in the reply. Likewise, if a request has a key twice, the last value
-//! counts, as with most JSON parsers.
+//! [`NodeCore`](glomers_node::sans_io::NodeCore) is stricter, which is right for a node: it refuses
+//! an id that is a fraction, a list or an object, does not answer a message without an id, and
+//! treats one with `in_reply_to` as a reply. So an unusual request reaches the core with a stand-in
+//! id, and the original id is restored in the reply. Likewise, if a request has a key twice, the
+//! last value counts, as with most JSON parsers.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

@@ -9,7 +9,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::hash::BuildHasher;
 use std::rc::Rc;
 
-use glomers_node::{CoreOptions, Json, NodeCore, NodeId, Random, RpcError};
+use glomers_node::sans_io::{CoreOptions, NodeCore};
+use glomers_node::{Json, NodeId, Random, RpcError};
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use super::Definition;

@@ -26,7 +26,6 @@ pub fn node_address(index: usize) -> Option<Ipv4Addr> {
 
 impl MachineModel {
     /// The address of the node with this index. `None` from [`MAX_TCP_NODES`] on.
-    #[doc(hidden)]
     pub fn address(self, index: usize) -> Option<Ipv4Addr> {
         address(self, NODE_SUBNET, index)
     }

@@ -130,15 +130,6 @@ impl ProtocolViolation {
                  second",
                 grouped(*message_count)
             ),
-            ViolationKind::GuardKilled | ViolationKind::GuardStopped => {
-                "lost the process that supervises it".to_owned()
-            }
-            ViolationKind::Overloaded => "was killed because the machine is overloaded".to_owned(),
-            ViolationKind::NotPreempted { thread: detail }
-            | ViolationKind::Blocked { call: detail }
-            | ViolationKind::TrafficNotCarried { reason: detail } => {
-                format!("reached a limitation of virtual time: {}", escape(detail))
-            }
         }
     }
 }

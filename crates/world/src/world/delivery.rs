@@ -3,7 +3,8 @@
 
 use std::borrow::Cow;
 
-use glomers_node::{Input, RawValue, SentBody, Time};
+use glomers_node::sans_io::{Input, SentBody};
+use glomers_node::{RawValue, Time};
 
 use crate::host::Host;
 use crate::ids::{HostIndex, HostRole};

@@ -4,9 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use glomers_lockstep::internal::data_files::{
-    DiscardedFile, FailingDisk, RecoveredFile, Recovering,
-};
+use glomers_lockstep::internal::data_files::{DiscardedFile, RecoveredFile};
 use glomers_lockstep::{Process, Program, SyncMode};
 
 use crate::host::{Engine, Host};
@@ -14,43 +12,6 @@ use crate::ids::HostIndex;
 use crate::lockstep::Surroundings;
 use crate::machine::MachineModel;
 use crate::world::World;
-
-/// The files from which a running program in lock step has restored its state.
-pub fn recovered_files(world: &World, host: HostIndex) -> Vec<RecoveredFile> {
-    world.hosts[host.slot()].lockstep().map(Process::recovered_files).unwrap_or_default()
-}
-
-/// The files of an earlier process whose data a running program in lock step has discarded.
-pub fn discarded_files(world: &World, host: HostIndex) -> Vec<DiscardedFile> {
-    world.hosts[host.slot()].lockstep().map(Process::discarded_files).unwrap_or_default()
-}
-
-/// How often a running program in lock step has created or changed one of its own files.
-pub fn file_changes(world: &World, host: HostIndex) -> u64 {
-    world.hosts[host.slot()].lockstep().map_or(0, Process::file_changes)
-}
-
-/// What the programs that are started in lock step from now on have in common.
-pub fn surroundings(world: &mut World) -> &mut Surroundings {
-    &mut world.programs.surroundings
-}
-
-/// Resumes a program that was paused for `duration`, as if its clocks had stood still.
-pub fn thaw(world: &mut World, host: HostIndex, duration: Duration) {
-    if let Some(program) = world.hosts[host.slot()].program_mut()
-        && let Engine::Stepped(stepped) = &mut program.engine
-    {
-        stepped.skip_time(duration);
-    }
-    world.resume(host);
-}
-
-/// Sets whether the next creation, rename, removal or resize of a file fails on a host.
-pub fn fail_change(world: &mut World, host: HostIndex, fails: bool) {
-    if let Some(process) = world.hosts[host.slot()].lockstep_mut() {
-        process.fail_change(fails);
-    }
-}
 
 impl World {
     /// Selects the machine of the programs that are started in lock step after this call.
@@ -91,7 +52,6 @@ impl World {
 
     /// Makes one write of a program in lock step to its own files fail: the one at this position
     /// from now on, counted from 1. 0 cancels that.
-    #[doc(hidden)]
     pub fn fail_write(&mut self, host: HostIndex, position: u32) {
         if let Some(process) = self.hosts[host.slot()].lockstep_mut() {
             process.fail_write(position);
@@ -99,13 +59,11 @@ impl World {
     }
 
     /// How many of its writes have failed in that way, even if it has exited since.
-    #[doc(hidden)]
     pub fn failed_writes(&self, host: HostIndex) -> u64 {
         self.programs.failed_writes.get(&host).copied().unwrap_or(0)
     }
 
     /// The files in its directory from which a running program in lock step has read data.
-    #[doc(hidden)]
     pub fn files_read(&self, host: HostIndex) -> BTreeSet<PathBuf> {
         self.hosts[host.slot()].lockstep().map(Process::files_read).unwrap_or_default()
     }
@@ -124,6 +82,43 @@ impl World {
         if let Some(process) = self.hosts[host.slot()].lockstep_mut() {
             change(process);
             self.mark_ready(host);
+        }
+    }
+
+    /// The files from which a running program in lock step has restored its state.
+    pub fn recovered_files(&self, host: HostIndex) -> Vec<RecoveredFile> {
+        self.hosts[host.slot()].lockstep().map(Process::recovered_files).unwrap_or_default()
+    }
+
+    /// The files of an earlier process whose data a running program in lock step has discarded.
+    pub fn discarded_files(&self, host: HostIndex) -> Vec<DiscardedFile> {
+        self.hosts[host.slot()].lockstep().map(Process::discarded_files).unwrap_or_default()
+    }
+
+    /// How often a running program in lock step has created or changed one of its own files.
+    pub fn file_changes(&self, host: HostIndex) -> u64 {
+        self.hosts[host.slot()].lockstep().map_or(0, Process::file_changes)
+    }
+
+    /// What the programs that are started in lock step from now on have in common.
+    pub fn surroundings(&mut self) -> &mut Surroundings {
+        &mut self.programs.surroundings
+    }
+
+    /// Resumes a program that was paused for `duration`, as if its clocks had stood still.
+    pub fn thaw(&mut self, host: HostIndex, duration: Duration) {
+        if let Some(program) = self.hosts[host.slot()].program_mut()
+            && let Engine::Stepped(stepped) = &mut program.engine
+        {
+            stepped.skip_time(duration);
+        }
+        self.resume(host);
+    }
+
+    /// Sets whether the next creation, rename, removal or resize of a file fails on a host.
+    pub fn fail_change(&mut self, host: HostIndex, fails: bool) {
+        if let Some(process) = self.hosts[host.slot()].lockstep_mut() {
+            process.fail_change(fails);
         }
     }
 }

@@ -5,9 +5,10 @@ use std::io;
 use std::net::SocketAddrV4;
 
 use glomers_lockstep::Process;
-use glomers_lockstep::internal::host::{Miss, with_published_ports};
+use glomers_lockstep::internal::host::Miss;
 use glomers_lockstep::net::Network;
-use glomers_node::{CrashLoss, NodeId, Time};
+use glomers_node::sans_io::CrashLoss;
+use glomers_node::{NodeId, Time};
 
 use crate::connection::{Connection, ConnectionEvent, Side};
 use crate::datagram::{Datagram, DatagramEvent, DatagramStatistics};
@@ -19,40 +20,6 @@ use crate::records::Payload;
 use crate::transport::{MAX_TCP_NODES, PublishedPort, Stack, TcpOptions, Transport, client_name};
 use crate::world::World;
 use crate::world::turn::Timer;
-
-/// The connection with this number, unless both of its ends are gone.
-pub fn connection(world: &mut World, number: u64) -> Option<Connection> {
-    world.with_transport(|stack| stack.connection(number))?
-}
-
-/// Resets one connection at both ends. Returns whether it was open.
-pub fn reset_connection(world: &mut World, number: u64) -> bool {
-    world.with_transport(|stack| stack.reset(|it| it.number == number)) == Some(1)
-}
-
-/// Holds what one side of a connection sends, until `rule` is removed.
-pub fn hold_connection(world: &mut World, number: u64, from: Side, rule: RuleId) {
-    world.with_transport(|stack| stack.hold_until(number, from, rule));
-}
-
-/// From now on, nothing arrives on the connections of `host` to itself: no request or reply, even
-/// if it is in flight, and no close or reset. New connections are still established. Only a test
-/// has such connections. Those to the `spared_ports` keep working.
-pub fn withhold_own_requests(world: &mut World, host: HostIndex, spared_ports: &[u16]) {
-    world.with_transport(|stack| stack.withhold_own_requests(host, spared_ports));
-}
-
-/// Declares the ports of `localhost` for the machines that start from now on.
-pub fn publish_ports(world: &mut World, ports: Vec<PublishedPort>) {
-    if let Some(transport) = &mut world.transport {
-        transport.localhost.declared = ports;
-    }
-}
-
-/// The latest attempts to reach a server that have failed without any traffic, in their order.
-pub fn misses(world: &mut World) -> Vec<(Time, NodeId, Miss)> {
-    world.with_transport(|stack| stack.misses()).unwrap_or_default()
-}
 
 impl World {
     /// Gives each program that starts from now on under virtual time an address and a host name.
@@ -75,7 +42,6 @@ impl World {
 
     /// The time and the port of the test's last connection to `localhost` that was refused because
     /// no host had listened on that port.
-    #[doc(hidden)]
     pub fn last_localhost_refusal(&self) -> Option<(Time, u16)> {
         self.transport.as_ref()?.localhost.last_refusal
     }
@@ -98,7 +64,6 @@ impl World {
     }
 
     /// Like [`add_machine`](Self::add_machine), for a program whose stdout has messages.
-    #[doc(hidden)]
     pub fn add_test_machine(
         &mut self,
         id: NodeId,
@@ -130,7 +95,6 @@ impl World {
 
     /// Writes a line to the standard input of a machine, whose messages may go to its client. The
     /// journal does not record it.
-    #[doc(hidden)]
     pub fn write_to_console(&mut self, host: HostIndex, line: &str) {
         if let Some(program) = self.hosts[host.slot()].program_mut() {
             program.console.extend(line.bytes().chain([b'\n']));
@@ -159,7 +123,6 @@ impl World {
     }
 
     /// Adds a watcher, which is called for the data of each write and each datagram.
-    #[doc(hidden)]
     pub fn watch_payloads(&mut self, watcher: impl FnMut(&Payload<'_>) + 'static) {
         self.records.payload_watchers.push(Box::new(watcher));
     }
@@ -199,7 +162,7 @@ impl World {
             Some(transport) => match transport.machines.network_of(id) {
                 Some(network) => {
                     let ports = transport.localhost.declared.iter().map(|it| it.port);
-                    return Ok(Some(with_published_ports(network, ports.collect())));
+                    return Ok(Some(network.published_ports(ports.collect())));
                 }
                 None => format!(
                     "it has no address on the simulated network, which is limited to the first \
@@ -236,5 +199,39 @@ impl World {
             self.mark_ready(host);
         }
         Some(result)
+    }
+
+    /// The connection with this number, unless both of its ends are gone.
+    pub fn connection(&mut self, number: u64) -> Option<Connection> {
+        self.with_transport(|stack| stack.connection(number))?
+    }
+
+    /// Resets one connection at both ends. Returns whether it was open.
+    pub fn reset_connection(&mut self, number: u64) -> bool {
+        self.with_transport(|stack| stack.reset(|it| it.number == number)) == Some(1)
+    }
+
+    /// Holds what one side of a connection sends, until `rule` is removed.
+    pub fn hold_connection(&mut self, number: u64, from: Side, rule: RuleId) {
+        self.with_transport(|stack| stack.hold_until(number, from, rule));
+    }
+
+    /// From now on, nothing arrives on the connections of `host` to itself: no request or reply,
+    /// even if it is in flight, and no close or reset. New connections are still established. Only
+    /// a test has such connections. Those to the `spared_ports` keep working.
+    pub fn withhold_own_requests(&mut self, host: HostIndex, spared_ports: &[u16]) {
+        self.with_transport(|stack| stack.withhold_own_requests(host, spared_ports));
+    }
+
+    /// Declares the ports of `localhost` for the machines that start from now on.
+    pub fn publish_ports(&mut self, ports: Vec<PublishedPort>) {
+        if let Some(transport) = &mut self.transport {
+            transport.localhost.declared = ports;
+        }
+    }
+
+    /// The latest attempts to reach a server that have failed without any traffic, in their order.
+    pub fn misses(&mut self) -> Vec<(Time, NodeId, Miss)> {
+        self.with_transport(|stack| stack.misses()).unwrap_or_default()
     }
 }

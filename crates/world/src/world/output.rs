@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use glomers_lockstep::internal::host::Hosting;
 use glomers_protocol::Envelope;
 
 use crate::ids::{HostIndex, HostRole};

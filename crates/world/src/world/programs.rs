@@ -4,10 +4,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
-use glomers_lockstep::internal::frames::ReadsStacks;
-use glomers_lockstep::internal::stalls::{Census, Stall, Stalling};
-use glomers_node::sans_io::Report;
-use glomers_node::{CrashLoss, NodeId, Time};
+use glomers_lockstep::internal::stalls::{Stall, Stalling};
+use glomers_node::sans_io::{CrashLoss, Report};
+use glomers_node::{NodeId, Time};
 
 use crate::clock::ClockKind;
 use crate::host::{Engine, Host, Program};

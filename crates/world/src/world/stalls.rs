@@ -6,13 +6,6 @@ use super::World;
 use crate::ids::HostIndex;
 use crate::node_files::ASSERTION_FILE;
 
-/// The new calls of a [`Search::Census`], also those of a host that has exited since. The
-/// file of assertions is no part of the system under test, so its calls are omitted.
-pub fn take_census(world: &mut World) -> Vec<(String, u32)> {
-    world.programs.census.drain(..).filter(|(call, _)| !call.contains(ASSERTION_FILE)).collect()
-}
-
-#[doc(hidden)]
 impl World {
     /// Sets where the threads of the programs that start after this call can stall.
     pub fn set_stalling(&mut self, stalling: Stalling) {
@@ -52,5 +45,11 @@ impl World {
     /// How often a thread of a running host has taken over from another.
     pub fn thread_switches(&self, host: HostIndex) -> u64 {
         self.hosts[host.slot()].lockstep().map_or(0, |process| process.counters().switches)
+    }
+
+    /// The new calls of a [`Search::Census`], also those of a host that has exited since. The
+    /// file of assertions is no part of the system under test, so its calls are omitted.
+    pub fn take_census(&mut self) -> Vec<(String, u32)> {
+        self.programs.census.drain(..).filter(|(call, _)| !call.contains(ASSERTION_FILE)).collect()
     }
 }

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use glomers_lockstep::internal::host::Hosting;
 use glomers_lockstep::{Activity, Process};
 
 use crate::host::Engine;
@@ -11,26 +10,6 @@ use crate::model_limit::{Deviation, ModelLimit};
 use crate::stuck_thread::StuckThread;
 use crate::violation::ViolationKind;
 use crate::world::World;
-
-/// Kills a program that has spun for at least `min_duration`, and has printed nothing since it
-/// began. Reports a [violation](ViolationKind::Spinning), and returns whether it did.
-pub fn kill_if_spinning_for(world: &mut World, host: HostIndex, min_duration: Duration) -> bool {
-    let engine = world.hosts[host.slot()].program().map(|program| &program.engine);
-    let Some(Engine::Stepped(stepped)) = engine else { return false };
-    let Some((thread, duration)) = stepped.silent_spin(world.now()) else { return false };
-    if duration < min_duration {
-        return false;
-    }
-
-    world.report_loop(host, ViolationKind::Spinning { duration }, Some(thread));
-    world.kill(host);
-    true
-}
-
-/// For how long a program has had a [spinning thread](World::spinning_thread), as of its last step.
-pub fn spin_duration(world: &World, host: HostIndex) -> Duration {
-    world.hosts[host.slot()].lockstep().map_or(Duration::ZERO, Process::spin_duration)
-}
 
 impl World {
     /// A thread of a program that runs in a loop without ever waiting. That alone is no fault: a
@@ -82,5 +61,26 @@ impl World {
         let (node, now) = (endpoint.id.clone(), self.clock.now());
         let limit = ModelLimit::new(node, now, Deviation::BlockedThread, description);
         self.records.model_limit(endpoint, ModelLimit { thread: Some(thread), ..limit });
+    }
+
+    /// Kills a program that has spun for at least `min_duration`, and has printed nothing since it
+    /// began. Reports a [violation](ViolationKind::Spinning), and returns whether it did.
+    pub fn kill_if_spinning_for(&mut self, host: HostIndex, min_duration: Duration) -> bool {
+        let engine = self.hosts[host.slot()].program().map(|program| &program.engine);
+        let Some(Engine::Stepped(stepped)) = engine else { return false };
+        let Some((thread, duration)) = stepped.silent_spin(self.now()) else { return false };
+        if duration < min_duration {
+            return false;
+        }
+
+        self.report_loop(host, ViolationKind::Spinning { duration }, Some(thread));
+        self.kill(host);
+        true
+    }
+
+    /// For how long a program has had a [spinning thread](World::spinning_thread), as of its last
+    /// step.
+    pub fn spin_duration(&self, host: HostIndex) -> Duration {
+        self.hosts[host.slot()].lockstep().map_or(Duration::ZERO, Process::spin_duration)
     }
 }

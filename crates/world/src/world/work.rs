@@ -12,9 +12,11 @@ const CALLS_PER_START: u64 = 1000;
 /// A loop is examined instruction by instruction.
 const CALLS_PER_LOOP_STOP: u64 = 100;
 
-/// The work of all programs so far, including those that have ended.
-pub fn work(world: &World) -> u64 {
-    world.programs.work
+impl World {
+    /// The work of all programs so far, including those that have ended.
+    pub fn work(&self) -> u64 {
+        self.programs.work
+    }
 }
 
 pub(super) fn of(process: Option<&Process>) -> u64 {

@@ -4,7 +4,7 @@ use std::io::ErrorKind;
 use std::net::UdpSocket;
 use std::time::Duration;
 
-use glomers_node::CrashLoss;
+use glomers_node::sans_io::CrashLoss;
 use glomers_world::{Duplication, Hold, Loss, NetworkStatistics, Reordering, Rule};
 
 use super::machines::{Machines, to_acceptor};

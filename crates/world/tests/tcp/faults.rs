@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use glomers_node::CrashLoss;
+use glomers_node::sans_io::CrashLoss;
 use glomers_world::{
     ConnectionEvent, Duplication, Hold, Loss, Partition, Reordering, ResetCause, Side, Slowness,
 };

@@ -1,16 +1,13 @@
 //! The connections of a test to its own listeners. The test runs on `n1`.
 
-use glomers_node::CrashLoss;
-use glomers_world::internal::{
-    connection, hold_connection, reset_connection, surroundings, withhold_own_requests,
-};
+use glomers_node::sans_io::CrashLoss;
 use glomers_world::{ConnectionEvent, HostIndex, Loss, Side};
 
 use super::machines::Machines;
 use crate::cluster::in_lockstep;
 
 fn start_test(machines: &mut Machines, commands: &str) -> HostIndex {
-    surroundings(&mut machines.world).features.exposes_loopback = true;
+    machines.world.surroundings().features.exposes_loopback = true;
     let spec = machines.spec("n1", commands);
     machines.world.add_test_machine("n1".into(), &spec).expect("the peer starts")
 }
@@ -32,7 +29,7 @@ fn the_world_sees_them_and_the_program_sees_its_own_addresses() {
 
             machines.assert_results("n1", "accept", &[(0, peer)]);
             machines.assert_results("n1", "read", &[(0, "ok"), (0, "ok")]);
-            let seen = connection(&mut machines.world, 0).expect("it is open");
+            let seen = machines.world.connection(0).expect("it is open");
             assert_eq!((seen.initiator.as_str(), seen.acceptor.as_str()), ("n1", "n1"));
             assert_eq!((seen.port, machines.sent_bytes()), (80, 8));
         }
@@ -46,7 +43,7 @@ fn those_of_a_server_and_of_an_older_test_stay_within_their_machines() {
         let mut machines = Machines::new();
         let spec = machines.spec("n1", commands);
         machines.world.add_test_machine("n1".into(), &spec).unwrap();
-        surroundings(&mut machines.world).features.exposes_loopback = true;
+        machines.world.surroundings().features.exposes_loopback = true;
         let spec = machines.spec("n0", commands);
         machines.world.add_machine("n0".into(), &spec, CrashLoss::Nothing).unwrap();
         machines.run_until(100);
@@ -104,11 +101,11 @@ fn one_of_them_can_be_held_and_reset() {
         start(&mut machines, "127.0.0.1", "sleep 20 write 3 read 1", "read 3 read 1");
         machines.run_until(10);
         let rule = machines.partition();
-        hold_connection(&mut machines.world, 0, Side::Acceptor, rule);
+        machines.world.hold_connection(0, Side::Acceptor, rule);
         machines.run_until(100);
         machines.world.remove_rule(rule);
         machines.run_until(200);
-        assert!(reset_connection(&mut machines.world, 0));
+        assert!(machines.world.reset_connection(0));
         machines.run_until(300);
 
         let expected = [(100, "ok"), (200, "ECONNRESET"), (200, "ECONNRESET")];
@@ -122,9 +119,9 @@ fn the_end_of_the_host_ends_them() {
         let mut machines = Machines::new();
         let test = start(&mut machines, "127.0.0.1", "", "write 5");
         machines.run_until(100);
-        assert!(connection(&mut machines.world, 0).is_some());
+        assert!(machines.world.connection(0).is_some());
         machines.world.kill(test);
-        assert_eq!(connection(&mut machines.world, 0), None);
+        assert_eq!(machines.world.connection(0), None);
     });
 }
 
@@ -135,7 +132,7 @@ fn a_withheld_request_or_close_never_arrives() {
             let mut machines = Machines::new();
             let test = start(&mut machines, "127.0.0.1", "read 5", &format!("sleep 20 {client}"));
             machines.run_until(10);
-            withhold_own_requests(&mut machines.world, test, &[]);
+            machines.world.withhold_own_requests(test, &[]);
             machines.run_until(2_000_000);
 
             machines.assert_results("n1", "read", &[]);
@@ -150,7 +147,7 @@ fn the_requests_on_a_new_connection_are_withheld_too() {
     in_lockstep(|| {
         let mut machines = Machines::new();
         let test = start(&mut machines, "127.0.0.1", "read 5", "write 5");
-        withhold_own_requests(&mut machines.world, test, &[]);
+        machines.world.withhold_own_requests(test, &[]);
         machines.run_until(100);
         machines.assert_results("n1", "write", &[(0, "ok")]);
         machines.assert_results("n1", "read", &[]);
@@ -165,7 +162,7 @@ fn a_host_whose_own_requests_are_withheld_gets_no_reply_but_calls_others() {
         let server = "sleep 20 write 5 connect n0 80 write 7";
         let test = start(&mut machines, "127.0.0.1", server, "sleep 15 write 5 read 5");
         machines.run_until(10);
-        withhold_own_requests(&mut machines.world, test, &[]);
+        machines.world.withhold_own_requests(test, &[]);
         machines.run_until(1_000);
 
         machines.assert_results("n1", "read", &[]);

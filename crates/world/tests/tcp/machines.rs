@@ -8,7 +8,8 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use glomers_lockstep::internal::fork_lock;
-use glomers_node::{CrashLoss, NodeId, Time};
+use glomers_node::sans_io::CrashLoss;
+use glomers_node::{NodeId, Time};
 use glomers_world::{
     ConnectionEvent, ExitReport, HostIndex, HostSpec, Journal, Latency, Links, Partition,
     ProcessSpec, RuleId, TcpOptions, TurnOutcome, World, WorldOptions,

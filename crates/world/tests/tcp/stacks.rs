@@ -1,7 +1,7 @@
 //! The stacks of senders, by the records of the journal.
 
 use glomers_node::Time;
-use glomers_world::internal::{Stacks, record_stacks};
+use glomers_world::internal::Stacks;
 use glomers_world::journal::{Entry, Extension, JournalReader};
 use glomers_world::{ConnectionEvent, DatagramEvent, Side};
 
@@ -12,7 +12,7 @@ use crate::cluster::in_lockstep;
 /// has a request with a reply, and two datagrams.
 fn run(records_stacks: bool) -> (u64, Vec<u8>, Stacks) {
     let mut machines = Machines::new();
-    let recorder = records_stacks.then(|| record_stacks(&mut machines.world));
+    let recorder = records_stacks.then(|| machines.world.record_stacks());
     machines.start("n0", "listen 80 accept read 1 read 5 write 3");
     let commands = "connect n0 80 write 1 sleep 100 write 5 read 3 connect-udp n0 53 send 2";
     machines.start("n1", commands);

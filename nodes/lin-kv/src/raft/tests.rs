@@ -9,7 +9,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use glomers_node::{CrashLoss, Json, NodeId, Random, Storage, Time};
+use glomers_node::sans_io::CrashLoss;
+use glomers_node::{Json, NodeId, Random, Storage, Time};
 use glomers_workbench::seeds;
 
 use super::*;

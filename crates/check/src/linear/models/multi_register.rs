@@ -36,11 +36,6 @@ pub struct MultiRegister {
     initial: Value,
 }
 
-/// Registers that start at nil. Kept from when the type was a unit struct.
-#[doc(hidden)]
-#[expect(non_upper_case_globals, reason = "programs name it like the type")]
-pub const MultiRegister: MultiRegister = MultiRegister { initial: Value::Nil };
-
 impl MultiRegister {
     /// Registers that all hold this value at first; by default it is nil.
     pub fn new(initial: Value) -> Self {

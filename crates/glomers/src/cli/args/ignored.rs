@@ -1,5 +1,5 @@
-//! Options that a command accepts but does not obey, because Maelstrom, Docker Compose or a
-//! released version accepts them. Each one produces a warning.
+//! Options that a command accepts but does not obey, because Maelstrom, Docker Compose or
+//! `glomers test` accepts them. `--help` lists them, and each one produces a warning.
 
 use clap::{Arg, ArgAction, Command};
 

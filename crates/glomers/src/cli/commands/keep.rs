@@ -8,9 +8,11 @@ use clap::Args;
 use glomers_check::Mode;
 use glomers_protocol::text::{count, escape_lines};
 use glomers_workbench::executor::{ExecuteError, Executor, Finished};
-use glomers_workbench::internal::{KeptFault, finding_titles, kept_failure};
+use glomers_workbench::internal::KeptFault;
 use glomers_workbench::plan::span::Span;
-use glomers_workbench::regressions::{self, Calibration, FOLDER, fails};
+use glomers_workbench::regressions::{
+    self, Calibration, FOLDER, fails, finding_titles, kept_failure,
+};
 use glomers_workbench::run::replay::Replay;
 use glomers_workbench::search::shrink::Size;
 use glomers_workbench::verdict::{Conclusion, Failure};

@@ -31,7 +31,7 @@ pub(crate) struct ReplayArguments {
     recorded: RecordedArguments,
 
     /// Replay the newest invalid run, even if later runs have passed.
-    #[arg(id = "last_failed", long = "last-failed", alias = "lf", conflicts_with = "run")]
+    #[arg(id = "last_failed", long = "last-failed", conflicts_with = "run")]
     _last_failed: bool,
 
     /// Replay one node's input in real time, and show where its output first differs.

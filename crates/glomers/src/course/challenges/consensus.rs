@@ -73,7 +73,6 @@ pub const CONSENSUS: &[Challenge] = &[
         }],
         node: "lin-kv",
         node_arguments: &[],
-        published: "",
     },
     Challenge {
         number: "7b",
@@ -82,7 +81,6 @@ pub const CONSENSUS: &[Challenge] = &[
         runs: &[PARTITIONS, SHORT_PARTITIONS],
         node: "lin-kv",
         node_arguments: &[],
-        published: "",
     },
     Challenge {
         number: "7c",
@@ -91,6 +89,5 @@ pub const CONSENSUS: &[Challenge] = &[
         runs: &[KILLS, PARTITIONS],
         node: "lin-kv",
         node_arguments: &[],
-        published: "",
     },
 ];

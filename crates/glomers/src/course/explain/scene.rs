@@ -6,8 +6,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::rc::Rc;
 
+use glomers_node::sans_io::{CoreOptions, NodeCore};
 use glomers_node::services::{Cas, Read, Ts, Write};
-use glomers_node::{CoreOptions, NodeCore, Router, Time};
+use glomers_node::{Router, Time};
 use glomers_protocol::{ErrorCode, RawValue};
 use glomers_world::{ClockKind, HostRole, Journal, TurnOutcome, World, WorldOptions};
 use serde_json::value::to_raw_value;

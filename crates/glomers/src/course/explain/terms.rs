@@ -1,6 +1,6 @@
 //! The terms that reports print, as in `glomers explain interrupted`.
 
-use glomers_check::internal::meaning_of_finding;
+use glomers_check::FindingKind;
 use glomers_workbench::internal::STRATEGIES;
 
 use crate::course::book;
@@ -14,7 +14,7 @@ pub(crate) fn page(term: &str) -> Option<String> {
         let needs = strategy.needs;
         meanings.push(format!("The strategy `{term}` of a sweep {does}. It needs {needs}."));
     }
-    if let Some(meaning) = meaning_of_finding(term) {
+    if let Some(meaning) = FindingKind::from_name(term).meaning() {
         meanings.push(format!("The finding `{term}`: {meaning}"));
     }
     (!meanings.is_empty()).then(|| markdown::plain(&meanings.join("\n\n")))

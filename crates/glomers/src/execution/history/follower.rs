@@ -8,7 +8,6 @@ use std::io::{self, BufWriter, Read, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use glomers_check::Operation;
-use glomers_check::internal::history_lines;
 use glomers_workbench::run::operation_record::RecordError;
 use glomers_workbench::trace::EventKind;
 use glomers_world::journal::JournalReader;
@@ -112,7 +111,7 @@ impl HistoryFiles {
 
     fn write(&mut self, operation: &Operation) -> io::Result<()> {
         let [edn, text] = &mut self.lines;
-        history_lines(operation, edn, text);
+        operation.history_lines(edn, text);
         let bytes = edn.len() as u64 + 1;
         self.is_full = self.count == self.limit || bytes > self.bytes_left;
         if self.is_full {

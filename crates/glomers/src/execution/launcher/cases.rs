@@ -15,7 +15,7 @@ mod selection;
 mod tap;
 mod text;
 
-use glomers_workbench::internal::{GROUP_SEPARATOR, NESTED_CLASS_SEPARATOR, secrets_of};
+use glomers_workbench::internal::{GROUP_SEPARATOR, NESTED_CLASS_SEPARATOR};
 use glomers_workbench::run::servers::ServerCommand;
 use glomers_world::internal::Secrets;
 
@@ -42,7 +42,7 @@ pub(super) struct Reader {
 impl Reader {
     /// Call it before the command starts. `results` is the path of its JUnit XML.
     pub(super) fn new(command: &ServerCommand, results: Option<String>) -> Self {
-        let secrets = secrets_of(command).clone();
+        let secrets = command.secrets.clone();
         let results = results.map(|path| Results::watch(command.directory.as_deref(), path));
         Self { now_us: 0, secrets, results, output: Output::default(), line_start_us: None }
     }

@@ -7,7 +7,7 @@ use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 
-use glomers_workbench::internal::{STATE, secrets_of};
+use glomers_workbench::internal::STATE;
 use glomers_workbench::run::servers::{Announcement, ServerCommand, UNPRIVILEGED_ID};
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::sys::signal::{Signal, kill};
@@ -118,7 +118,7 @@ impl Process {
     /// Moves the current line to `text`, with the server's name and a newline.
     fn take_line(&mut self, text: &mut Vec<u8>) {
         if !self.line.is_empty() {
-            secrets_of(&self.command).mask(&mut self.line);
+            self.command.secrets.mask(&mut self.line);
             let line = self.line.strip_suffix(b"\n").unwrap_or(&self.line);
             for part in [b"[", self.command.name.as_bytes(), b"] ", line, b"\n"] {
                 text.extend_from_slice(part);

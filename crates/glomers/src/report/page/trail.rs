@@ -2,7 +2,7 @@
 
 use glomers_check::Text;
 use glomers_workbench::diagnosis::trail::{Step, Trail};
-use glomers_workbench::internal::{SourceLine, needed_values, source_lines};
+use glomers_workbench::internal::{SourceLine, source_lines};
 
 use super::links::{Span, linked};
 use crate::report::pictures::axis::grouped;
@@ -53,7 +53,7 @@ impl TrailView {
         // The ring shows the states.
         let others = others.filter(|text| nodes.is_none() || Some(text) != trail.states());
         let evidence =
-            trail.experiment().into_iter().chain(needed_values(trail)).cloned().chain(others);
+            trail.experiment().into_iter().chain(trail.needed_values()).cloned().chain(others);
         let mut rows: Vec<Row> = Vec::new();
         for step in trail.steps.iter().take(MAX_LINES) {
             let mut row = Row::new(step, is_key(step));

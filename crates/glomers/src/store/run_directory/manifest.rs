@@ -57,6 +57,15 @@ pub struct RunFile {
     /// The hash over every event, once the run has ended. In real time it differs from run to run;
     /// under virtual time equal runs have equal hashes.
     pub trace_hash: Option<String>,
+    /// The mode of the checkers: `strict` or `compat`. Older files have it only in `argv`.
+    #[serde(default)]
+    mode: String,
+    /// The [architecture](NodeProgram::architecture) of the machine, if the run depends on it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    architecture: Option<String>,
+    /// The [`GENERATION`] of the sweep that stored the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    sweep_generation: Option<u32>,
 }
 
 fn first_format() -> u32 {
@@ -106,6 +115,7 @@ impl RunFile {
         directory: &RunDirectory,
         plan: &Plan,
         clock: ClockKind,
+        mode: Mode,
         program: &NodeProgram,
         argv: &[String],
     ) -> Self {
@@ -123,6 +133,9 @@ impl RunFile {
             findings: Vec::new(),
             warnings: Vec::new(),
             trace_hash: None,
+            mode: if mode == Mode::Compat { "compat" } else { "strict" }.to_owned(),
+            architecture: program.architecture(plan).map(str::to_owned),
+            sweep_generation: argv.get(1).filter(|it| *it == "sweep").map(|_| GENERATION),
         }
     }
 
@@ -200,28 +213,9 @@ impl RunFile {
         Self::read_json(directory).ok()?["architecture"].as_str().map(str::to_owned)
     }
 
-    /// Writes the file. Later keys are not fields, because released programs construct this type.
-    pub(crate) fn write(&self, directory: &RunDirectory, mode: Mode) -> Result<(), StoreError> {
-        #[derive(Serialize)]
-        struct Extended<'a> {
-            #[serde(flatten)]
-            run: &'a RunFile,
-            mode: &'static str,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            architecture: Option<&'static str>,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            sweep_generation: Option<u32>,
-        }
-        let mode = if mode == Mode::Compat { "compat" } else { "strict" };
-        let architecture = self.program.architecture(&self.plan);
-        let sweep_generation = self.argv.get(1).filter(|it| *it == "sweep").map(|_| GENERATION);
-        let text = serde_json::to_string_pretty(&Extended {
-            run: self,
-            mode,
-            architecture,
-            sweep_generation,
-        })
-        .expect("a plan serializes to JSON");
+    /// Writes the file.
+    pub(crate) fn write(&self, directory: &RunDirectory) -> Result<(), StoreError> {
+        let text = serde_json::to_string_pretty(self).expect("a plan serializes to JSON");
         directory.write(files::RUN, text + "\n")
     }
 }

@@ -1,9 +1,11 @@
 //! Nodes that are servers, with opaque traffic.
 
+use glomers_protocol::NodeId;
 use glomers_world::journal::Extension;
 use glomers_world::{Connection, ConnectionEvent, Side};
 
 use super::*;
+use crate::trace::rows::{self, Log, RowSources};
 
 /// The connections of [`Script::of_servers`], by their numbers.
 const ROUTES: [(&str, &str); 6] = [
@@ -113,6 +115,17 @@ fn only_disruptions_between_the_write_and_the_read_are_reported() {
     assert_eq!(script.explain(&finding).conclusions, [expected]);
 }
 
+/// Adds the logs that `open` returns for the nodes. Their lines begin with a virtual time.
+fn add_log_lines(trail: &mut Trail, open: impl Fn(&NodeId) -> Option<&'static [u8]>) {
+    let excerpt = trail.details.excerpt.as_ref().expect("the run has TCP traffic");
+    let log = |host: &NodeId| {
+        Some(Log { host: host.clone(), text: Box::new(open(host)?), origin_us: Some(0) })
+    };
+    let logs = excerpt.nodes.iter().filter_map(log).collect();
+    let sources = RowSources { origin: excerpt.origin, logs, ..RowSources::default() };
+    trail.add_rows(&mut rows::read(&mut std::iter::empty(), sources));
+}
+
 #[test]
 fn log_lines_of_the_period_become_steps_once_and_as_text() {
     let mut script = Script::of_servers();
@@ -121,7 +134,7 @@ fn log_lines_of_the_period_become_steps_once_and_as_text() {
     let mut trail = script.explain(&finding);
     let log = "[0.500000] [a] too early\n[1.100000] [a] term 1 \x1b[2J\nno time\n\
         [1.200000] [a] term 2 \x1b[2J\n[1.300000] [a] no leader\n[9.000000] [a] too late\n";
-    trail.add_log_lines(|node| (node.as_str() == "n1").then_some(log.as_bytes()));
+    add_log_lines(&mut trail, |node| (node.as_str() == "n1").then_some(log.as_bytes()));
     let steps = key_steps(&trail);
     assert_eq!((steps.len(), &*steps[3]), (5, "n1 logs [a] no leader"), "{steps:?}");
     assert!(steps[2].starts_with("n1 logs [a] term 1 ") && !steps[2].contains('\x1b'));
@@ -135,7 +148,7 @@ fn lines_with_the_value_and_warnings_come_first_whichever_node_logged_them() {
     script.wait(500);
     let read = script.serve(1, json!({"type": "read"}), json!({"value": []}));
     let mut trail = script.explain(&Finding::of("lost", "", [write, read]).about(&75.into()));
-    trail.add_log_lines(|node| {
+    add_log_lines(&mut trail, |node| {
         Some(match node.as_str() {
             "n0" => &b"[1.100000] retrying 175\n[1.200000] retrying 75\n[1.300000] idle\n"[..],
             _ => b"[1.100000] up\n[1.300000] WARN no peer\n[1.400000] idle\n",

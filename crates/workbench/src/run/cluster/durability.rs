@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use glomers_world::World;
-use glomers_world::internal::{discarded_files, file_changes, recovered_files};
 
 use super::host::State;
 use super::{Cluster, Hosting};
@@ -41,7 +40,7 @@ impl Cluster {
 
     /// How often a running node has changed its files since its start.
     pub(super) fn file_changes(&self, world: &World, node: usize) -> u64 {
-        self.running_host(world, node).map_or(0, |process| file_changes(world, process))
+        self.running_host(world, node).map_or(0, |process| world.file_changes(process))
     }
 
     /// Records what a process that is about to be killed has done with its threads and files.
@@ -76,12 +75,12 @@ impl Cluster {
             return FileUse::default();
         }
         let process = self.running_host(world, node);
-        let mut recovered = process.map(|process| recovered_files(world, process));
+        let mut recovered = process.map(|process| world.recovered_files(process));
         if let Some(files) = &mut recovered {
             files.retain(|file| !self.is_configuration(node, &file.path));
         }
         let mut discarded = match process {
-            Some(process) if host.has_written => discarded_files(world, process),
+            Some(process) if host.has_written => world.discarded_files(process),
             _ => Vec::new(),
         };
         discarded.retain(|file| !self.is_configuration(node, &file.path));

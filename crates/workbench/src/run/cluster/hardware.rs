@@ -1,6 +1,5 @@
 //! The faults of the nodes' clocks, threads and disks.
 
-use glomers_world::internal::fail_change;
 use glomers_world::{SyncMode, World};
 
 use super::host::{DiskFault, DiskState};
@@ -82,7 +81,7 @@ impl Cluster {
             self.update_disk(world, node);
             match (fault, self.hosts[node].process) {
                 (DiskFault::Write(position), Some(host)) => world.fail_write(host, position),
-                (DiskFault::Change, Some(host)) => fail_change(world, host, true),
+                (DiskFault::Change, Some(host)) => world.fail_change(host, true),
                 _ => {}
             }
         }
@@ -115,7 +114,7 @@ impl Cluster {
         self.update_disk(world, node);
         match (fault, self.hosts[node].process) {
             (DiskFault::Write(_), Some(host)) => world.fail_write(host, 0),
-            (DiskFault::Change, Some(host)) => fail_change(world, host, false),
+            (DiskFault::Change, Some(host)) => world.fail_change(host, false),
             _ => {}
         }
     }

@@ -15,7 +15,6 @@ use crate::plan::{Behavior, Kind, Plan};
 use crate::run::servers::Servers;
 
 /// The random faults that can choose the test or a client. They affect only its links.
-#[doc(hidden)]
 pub const LINK_FAULTS: [&str; 6] = ["asymmetric", "flaky", "one-way", "partition", "reset", "slow"];
 
 /// Asks a launcher to run its `setup` command.

@@ -3,7 +3,6 @@
 use std::fmt;
 
 use glomers_check::Value;
-use glomers_world::internal::{connection, hold_connection, reset_connection};
 use glomers_world::{RuleId, Side, World};
 
 use super::rules::Label;
@@ -24,17 +23,17 @@ impl ConnectionFault {
     /// Injects the fault, and returns its rule and its result for the history. `None` if there is
     /// no such connection.
     pub(super) fn begin(self, world: &mut World) -> Option<(RuleId, Value)> {
-        let connection = connection(world, self.number?)?;
+        let connection = world.connection(self.number?)?;
         let (client, server) = (&connection.initiator, &connection.acceptor);
         let description = match self.held {
-            None if !reset_connection(world, connection.number) => return None,
+            None if !world.reset_connection(connection.number) => return None,
             None => format!("one connection from {client} to {server} is reset"),
             Some(Side::Acceptor) => format!("a reply from {server} to {client} is held"),
             Some(_) => format!("a request from {client} to {server} is held"),
         };
         let rule = world.install_rule(Label(description));
         if let Some(side) = self.held {
-            hold_connection(world, connection.number, side, rule);
+            world.hold_connection(connection.number, side, rule);
         }
         let hosts = [client, server].map(|it| (it.as_str().into(), Value::keyword(self.name())));
         Some((rule, Value::Map(hosts.into_iter().collect())))

@@ -17,7 +17,6 @@ use glomers_check::Operation;
 use glomers_node::{Random, Time};
 use glomers_protocol::NodeId;
 use glomers_world::internal::stalls::Search;
-use glomers_world::internal::work;
 use glomers_world::{HAS_SUPERVISOR, World};
 
 use self::absences::Absences;
@@ -163,7 +162,7 @@ impl EpisodeRunner {
             }
             self.served.clear();
             (self.progress_at, self.longest_pause) = (now, Duration::ZERO);
-            let (work, disk_hits) = (work(context.world), self.disk_hits(context));
+            let (work, disk_hits) = (context.world.work(), self.disk_hits(context));
             self.start = StepStart { at: now, work, disk_hits };
             match self.steps.advance(now).cloned() {
                 Some(step) => self.execute(step, next_id),
@@ -404,7 +403,7 @@ impl EpisodeRunner {
             }
             Some(Progress::Failure) if self.disk_hits(context) > self.start.disk_hits => {}
             Some(Progress::Idle)
-                if work(world) > self.start.work + IDLE_WORK
+                if world.work() > self.start.work + IDLE_WORK
                     && self.nodes.iter().all(|node| self.accepts(node, "pause")) =>
             {
                 self.prepend(Step::skip(self.steps.due().since(now), &self.nodes));

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use glomers_protocol::{Header, NodeId, RawValue};
 use glomers_world::internal::stalls::Search;
-use glomers_world::internal::take_census;
 use glomers_world::{ConnectionEvent, DatagramEvent, MessageEnd, Side, World};
 
 use super::script::Event;
@@ -193,7 +192,7 @@ impl Watcher {
             }
             Moment::Reached(point) => points.find(|it| point.matches(&it.point)).map(|it| it.host),
             Moment::Census => {
-                let calls = take_census(world).into_iter();
+                let calls = world.take_census().into_iter();
                 self.census.extend(points.map(|sighting| sighting.point));
                 self.census.extend(calls.map(|(call, skip)| Point::Call(call, skip)));
                 None

@@ -13,7 +13,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use glomers_world::internal::{Payload, Secrets, surroundings};
+use glomers_world::internal::{Payload, Secrets};
 use glomers_world::{Side, World};
 
 use self::command::{Command, Output, hash};
@@ -106,7 +106,7 @@ impl Decoder {
     /// A decoder that reads all traffic from now on, until it is dropped.
     pub(in crate::run) fn follow(plan: &Plan, world: &mut World) -> Rc<RefCell<Self>> {
         let decoder = Rc::new(RefCell::new(Self::new(plan.has(Behavior::FRAMED_REQUESTS))));
-        let (weak, secrets) = (Rc::downgrade(&decoder), surroundings(world).secrets.clone());
+        let (weak, secrets) = (Rc::downgrade(&decoder), world.surroundings().secrets.clone());
         world.watch_payloads(move |payload| {
             if let Some(decoder) = weak.upgrade() {
                 decoder.borrow_mut().read(payload, &secrets);

@@ -4,7 +4,6 @@ use std::mem;
 
 use glomers_node::Time;
 use glomers_world::internal::stalls::Stalling;
-use glomers_world::internal::work;
 
 use super::Runner;
 use crate::run::account::Account;
@@ -32,10 +31,10 @@ impl Runner<'_> {
             faults: mem::take(&mut self.nemesis.injected),
             omissions: mem::take(&mut self.nemesis.omissions),
             episodes: mem::take(&mut self.nemesis.episodes),
-            stalls_threads: nemeses::stalling(&self.plan) == Stalling::Anywhere,
+            stalls_threads: nemeses::stalling(self.plan) == Stalling::Anywhere,
             stall_restriction: self.cluster.stall_restriction(&self.world),
             thread_switches: self.cluster.thread_switches(&self.world),
-            work: work(&self.world),
+            work: self.world.work(),
             hash_before_recovery: self.hash_before_recovery,
             has_waited: self.has_waited,
             restarts: mem::take(&mut self.cluster.restarts),
@@ -50,7 +49,7 @@ impl Runner<'_> {
             is_test_isolated: self
                 .test
                 .as_ref()
-                .is_some_and(|it| it.is_isolated(&self.plan, &self.world)),
+                .is_some_and(|it| it.is_isolated(self.plan, &self.world)),
             test: self.test.take().map(TestHost::finish).unwrap_or_default(),
         }
     }

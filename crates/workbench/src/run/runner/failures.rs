@@ -4,7 +4,6 @@ use std::mem;
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
-use glomers_world::internal::kill_if_spinning_for;
 use glomers_world::{Deviation, ViolationKind};
 
 use super::Runner;
@@ -27,7 +26,7 @@ impl Runner<'_> {
             false => Duration::ZERO,
         };
 
-        if kill_if_spinning_for(&mut self.world, host, min_duration) {
+        if self.world.kill_if_spinning_for(host, min_duration) {
             self.report_violations();
         }
     }

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use glomers_node::Time;
 use glomers_world::internal::neighbors::Neighbors;
-use glomers_world::internal::surroundings;
 
 use super::{Runner, Stop};
 use crate::plan::{Behavior, Kind};
@@ -25,7 +24,7 @@ impl Runner<'_> {
     pub(super) fn start_nodes(&mut self) -> Result<(), Stop> {
         self.world.add_services_with(self.plan.has_stalest_reads);
         self.world.set_machine_model(self.plan.machine_model());
-        let surroundings = surroundings(&mut self.world);
+        let surroundings = self.world.surroundings();
         surroundings.is_refined = self.plan.has(Behavior::REFINED_PROGRAMS);
         surroundings.features.has_ticking_counter = self.plan.has(Behavior::TICKING_COUNTER);
         surroundings.features.awaits_java_compiler = self.plan.has(Behavior::AWAITED_JAVA_COMPILER);
@@ -36,7 +35,7 @@ impl Runner<'_> {
         surroundings.neighbors = Some(Neighbors::default());
         surroundings.seed_offset = self.plan.test_rules.intervention.reseeding.into();
         surroundings.keeps_seed_of_test = self.plan.test_rules.intervention.keeps_seed_of_test;
-        self.world.set_stalling(stalling(&self.plan));
+        self.world.set_stalling(stalling(self.plan));
         if let Some(date) = self.plan.date {
             self.world.set_date(date.unix_time());
         }
@@ -44,8 +43,8 @@ impl Runner<'_> {
         let has_deploys = faults.any(|it| matches!(it.fault, Some(Fault::Deploy(..))))
             || self.plan.has(Behavior::STOPPABLE_SERVERS) && !self.plan.has_test()
             || self.plan.has(Behavior::ALWAYS_STOPPABLE);
-        self.cluster.configure(&self.plan, has_deploys, &mut self.world)?;
-        self.startup_decoder = Decoder::follow(&self.plan, &mut self.world);
+        self.cluster.configure(self.plan, has_deploys, &mut self.world)?;
+        self.startup_decoder = Decoder::follow(self.plan, &mut self.world);
         match self.plan.cluster {
             Some(_) => {
                 let may_have_faults =
@@ -81,15 +80,14 @@ impl Runner<'_> {
             .fresh_chance
             .map(|chance| (self.origin + chance.after + just_after, chance.seed));
         self.observer.event(&Event::Ready { after: self.origin });
-        self.test = TestHost::watch(&self.plan, self.obstacles.take(), &mut self.world);
+        self.test = TestHost::watch(self.plan, self.obstacles.take(), &mut self.world);
         let decoder = std::mem::take(&mut self.startup_decoder).take();
         self.requests = self.test.is_some().then(|| RequestLog::start(&mut self.world, &decoder));
         self.snapshots =
-            self.test.is_some().then(|| SnapshotReader::start(&self.plan, &mut self.world));
+            self.test.is_some().then(|| SnapshotReader::start(self.plan, &mut self.world));
         self.log_syncs();
         self.clients.open(&mut self.cluster, &mut self.world);
-        self.nemesis =
-            Nemesis::new(&self.plan, &mut self.world, self.cluster.node_kind(), &decoder);
+        self.nemesis = Nemesis::new(self.plan, &mut self.world, self.cluster.node_kind(), &decoder);
         Ok(())
     }
 
@@ -141,7 +139,7 @@ impl Runner<'_> {
         let reason = match self.cluster.kind_of(&exit.node) {
             Some(Kind::Server { .. } | Kind::Client { .. } | Kind::Test) => {
                 let exit = Exit::of(exit);
-                self.observer.event(&Event::StartFailed { hint: exit.hint_in(&self.plan) });
+                self.observer.event(&Event::StartFailed { hint: exit.hint_in(self.plan) });
                 format!("{exit:#}")
             }
             Some(Kind::Node) | None => exit.to_string(),

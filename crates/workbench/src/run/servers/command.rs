@@ -53,7 +53,7 @@ pub struct ServerCommand {
     pub is_deployed: bool,
     /// For a task, the credentials of all hosts, which its messages must not quote.
     #[serde(default, skip_serializing_if = "Secrets::is_empty")]
-    pub(crate) secrets: Secrets,
+    pub secrets: Secrets,
 }
 
 /// The commands of a host's servers and tasks.

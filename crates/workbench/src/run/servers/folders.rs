@@ -15,7 +15,6 @@ use crate::plan::document::Mistake;
 
 /// The user and the group of unprivileged servers. Linux reserves this ID for a user who owns no
 /// files.
-#[doc(hidden)]
 pub const UNPRIVILEGED_ID: u32 = 65_534;
 
 /// The folder beside the hosts' directories that has each volume of their run, at its own path.

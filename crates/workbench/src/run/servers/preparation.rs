@@ -11,11 +11,11 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 use std::{fs, io};
 
-use glomers_node::{CrashLoss, Time};
+use glomers_node::Time;
+use glomers_node::sans_io::CrashLoss;
 use glomers_protocol::NodeId;
 use glomers_world::internal::exec_filter::ExecFilter;
 use glomers_world::internal::folders::{Checkout, Folders};
-use glomers_world::internal::surroundings;
 use glomers_world::{
     ClockKind, Deviation, Journal, MachineModel, ProcessSpec, TcpOptions, World, WorldOptions,
 };
@@ -227,7 +227,7 @@ fn new_world(
 
     // The files of older versions must stay as they were when their runs were recorded.
     let is_current = folders.system.as_ref().is_some_and(|it| it.copies_all);
-    let surroundings = surroundings(&mut world);
+    let surroundings = world.surroundings();
     (surroundings.is_refined, surroundings.features.has_ticking_counter) = (is_current, is_current);
     surroundings.checkout.clone_from(&times.checkout);
 

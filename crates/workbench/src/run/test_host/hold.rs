@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use glomers_node::Time;
 use glomers_world::World;
-use glomers_world::internal::{thaw, withhold_own_requests};
 
 use super::contact::CLOCK_ERROR;
 use crate::plan::Plan;
@@ -64,7 +63,7 @@ impl Holds {
         if self.withholding_due.take_if(|due| *due <= world.now()).is_some()
             && let Some(host) = world.find(&TEST.into())
         {
-            withhold_own_requests(world, host, &self.mocks);
+            world.withhold_own_requests(host, &self.mocks);
         }
         if let Some(due) = self.planned_due.take_if(|due| *due <= world.now()) {
             self.planned_due = self.planned.as_ref().map(|hold| hold.end).filter(|end| due < *end);
@@ -93,7 +92,7 @@ impl Holds {
         if let Some(since) = self.held_since.take() {
             let lost = if self.has_running_clocks { Duration::ZERO } else { now.since(since) };
             self.past.push((now, lost));
-            thaw(world, host, lost);
+            world.thaw(host, lost);
         } else {
             self.held_since = Some(now);
             world.pause(host);

@@ -5,7 +5,6 @@ use std::ops::Range;
 
 use glomers_node::Time;
 use glomers_protocol::NodeId;
-use glomers_world::internal::reset_connection;
 use glomers_world::{Partition, RuleId, World};
 
 use super::contact::{Contact, DATAGRAMS};
@@ -61,7 +60,7 @@ impl Restraint {
     fn lose(&mut self, connection: u64, world: &mut World) {
         self.losses.push(world.now());
         if connection != DATAGRAMS {
-            reset_connection(world, connection);
+            world.reset_connection(connection);
         } else if self.cut.is_none() {
             self.cut = Some(world.install_rule(Partition::directed(self.links.clone())));
         }

@@ -38,6 +38,21 @@ fn failure() -> Failure {
     Failure::of(&["workload: lost"])
 }
 
+/// Searches in at most `max_runs` runs. `run` replaces the execution of a plan.
+fn find_within(
+    max_runs: u64,
+    journal: Vec<Record>,
+    run: &mut dyn FnMut(&Plan) -> Option<Failure>,
+) -> Option<Inevitability> {
+    let mut run_all = |plans: Vec<Plan>| Ok(plans.iter().filter_map(&mut *run).collect());
+    Inevitability::search(max_runs, &replay(), &failure(), journal, &mut run_all)
+        .expect("`run` has no errors")
+}
+
+fn find(journal: Vec<Record>, run: &mut dyn FnMut(&Plan) -> Option<Failure>) -> Inevitability {
+    find_within(u64::MAX, journal, run).expect("the runs are unlimited")
+}
+
 fn after_ms(plan: &Plan) -> u128 {
     plan.fresh_chance.expect("the network is reseeded").after.as_millis()
 }
@@ -45,7 +60,7 @@ fn after_ms(plan: &Plan) -> u128 {
 #[test]
 fn bisection_finds_the_moment_in_few_runs() {
     let mut runs = 0;
-    let found = Inevitability::of(&replay(), &failure(), journal(1000), &mut |plan| {
+    let found = find(journal(1000), &mut |plan| {
         runs += 1;
         (after_ms(plan) >= 617).then(failure)
     });
@@ -73,9 +88,7 @@ fn a_share_that_rises_in_steps_is_followed_to_the_highest() {
         let seed = plan.fresh_chance.map_or(0, |reseed| reseed.seed);
         after_ms(plan) >= 800 || (after_ms(plan) >= 200 && seed < 3)
     };
-    let found = Inevitability::of(&replay(), &failure(), journal(1000), &mut |plan| {
-        fails(plan).then(failure)
-    });
+    let found = find(journal(1000), &mut |plan| fails(plan).then(failure));
     let (before, after) = found.turning_point().expect("the share rises");
     assert_eq!((before.failed, after.failed, after.time_ns), (3, TRIES, 800_000_000));
 }
@@ -83,7 +96,7 @@ fn a_share_that_rises_in_steps_is_followed_to_the_highest() {
 #[test]
 fn faults_that_had_not_begun_are_left_out() {
     let mut faults = Vec::new();
-    Inevitability::of(&replay(), &failure(), journal(1000), &mut |plan| {
+    find(journal(1000), &mut |plan| {
         let script = plan.nemesis_script.as_ref().map_or(0, |script| script.text().lines().count());
         faults.push((after_ms(plan), script));
         (after_ms(plan) >= 300).then(failure)
@@ -98,10 +111,10 @@ fn faults_that_had_not_begun_are_left_out() {
 
 #[test]
 fn a_failure_caused_by_the_operations_alone_has_no_turning_point() {
-    let found = Inevitability::of(&replay(), &failure(), journal(50), &mut |_| Some(failure()));
+    let found = find(journal(50), &mut |_| Some(failure()));
     assert_eq!((found.turning_point(), found.points().len()), (None, 2));
     assert!(found.to_string().starts_with("The failure is inevitable from the start"), "{found}");
-    let nothing = Inevitability::of(&replay(), &failure(), Vec::new(), &mut |_| Some(failure()));
+    let nothing = find(Vec::new(), &mut |_| Some(failure()));
     assert_eq!(nothing.points().len(), 1);
 }
 
@@ -109,11 +122,10 @@ fn a_failure_caused_by_the_operations_alone_has_no_turning_point() {
 fn a_search_respects_its_limit_of_runs() {
     let search = |max_runs| {
         let mut runs = 0;
-        let found =
-            Inevitability::within(max_runs, &replay(), &failure(), journal(1000), &mut |plan| {
-                runs += 1;
-                (after_ms(plan) >= 617).then(failure)
-            });
+        let found = find_within(max_runs, journal(1000), &mut |plan| {
+            runs += 1;
+            (after_ms(plan) >= 617).then(failure)
+        });
         (found.is_some(), runs)
     };
     assert_eq!(search(0), (false, 0));
@@ -124,6 +136,6 @@ fn a_search_respects_its_limit_of_runs() {
 #[test]
 fn another_failure_does_not_count() {
     let other = Some(Failure::of(&["stats"]));
-    let found = Inevitability::of(&replay(), &failure(), journal(5), &mut |_| other.clone());
+    let found = find(journal(5), &mut |_| other.clone());
     assert!(found.points().iter().all(|point| point.failed == 0));
 }

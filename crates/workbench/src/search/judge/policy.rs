@@ -84,7 +84,8 @@ pub(super) fn without_overlap(plan: &Plan) -> Plan {
     plan
 }
 
-pub(crate) fn without_faults(plan: &Plan) -> Plan {
+/// The same plan without its random and scripted faults.
+pub fn without_faults(plan: &Plan) -> Plan {
     let settings = plan.settings.clone().without(registry::is_of_fault);
     Plan {
         nemesis: Vec::new(),

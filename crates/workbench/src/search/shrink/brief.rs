@@ -28,7 +28,7 @@ pub fn shrink_briefly(
         let mut run = try_plan(plan, policy, executor)?;
         // "The nodes never served a request" would suggest another kind of mistake.
         if must_serve && !has_served(&run) {
-            run.attempt.failure.take_if(|it| it.kinds().any(|kind| kind == FindingKind::Recovery));
+            run.failure.take_if(|it| it.kinds().any(|kind| kind == FindingKind::Recovery));
         }
         Ok(run)
     };

@@ -227,8 +227,7 @@ fn random_delays(smallest: &Smallest, position: &mut Position) -> Option<Scenari
     let Plan { latency, schedule, .. } = &run.plan;
     let is_random =
         latency.distribution != LatencyDistribution::Constant || *schedule != Schedule::Random;
-    let delays =
-        smallest.run.attempt.delays.clone().filter(|_| is_random && run.plan.delays.is_none());
+    let delays = smallest.run.delays.clone().filter(|_| is_random && run.plan.delays.is_none());
     let mut delays = delays.filter(|_| position.next_step() == 0)?;
     let mut sent: BTreeMap<(NodeId, NodeId), Duration> = BTreeMap::new();
     for delay in &mut delays {
@@ -468,7 +467,7 @@ fn times(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
 /// Makes the delays of messages explicit, and then removes those that do not matter.
 fn delays(smallest: &Smallest, position: &mut Position) -> Option<Scenario> {
     let run = &smallest.scenario;
-    if let (0, Some(delays)) = (position.next_step(), &smallest.run.attempt.delays) {
+    if let (0, Some(delays)) = (position.next_step(), &smallest.run.delays) {
         let delays = PlannedDelay::of_run(delays.clone());
         // There may be thousands of messages that are no longer sent.
         if run.plan.delays.as_ref().is_none_or(|known| known.len() > delays.len()) {

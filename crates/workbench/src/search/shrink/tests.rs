@@ -6,10 +6,11 @@ use std::time::Duration;
 
 use glomers_check::Value;
 use glomers_node::{Node, Router, RpcError, messages};
+use glomers_world::LinkDelay;
 
 use super::tried::Suspects;
 use super::*;
-use crate::released::shrink::{Worker, sequential, shrink, shrink_side_by_side};
+use crate::executor::{Cancel, pool};
 use crate::{Outcome, Simulation, Validity};
 
 /// A replay with operations of four threads on three nodes, and faults.
@@ -26,8 +27,8 @@ fn failure() -> Failure {
     Failure::of(&["workload: lost"])
 }
 
-fn failed(has_failed: bool) -> Attempt {
-    Attempt { failure: has_failed.then(failure), ..Attempt::default() }
+fn failed(has_failed: bool) -> TriedRun {
+    TriedRun { failure: has_failed.then(failure), ..TriedRun::default() }
 }
 
 /// The text of the replay of this plan.
@@ -35,21 +36,55 @@ fn text_of(plan: &Plan) -> String {
     Replay::new(plan.clone()).expect("a shrink tries only valid plans").to_string()
 }
 
-/// Shrinks a run to its minimum, with outcomes that have more than a failure.
-fn shrink_tried(replay: &Replay, run: &mut dyn FnMut(&Plan) -> TriedRun) -> Shrunk {
-    let shrinker = Shrinker::new(run(replay.plan()), replay, &failure(), 10_000).expect("it fails");
-    sequential(shrinker, run, &mut |_| true)
+/// Shrinks a run on one thread, until `stops` returns true. `run` replaces the execution of a plan.
+fn shrink_until(
+    replay: &Replay,
+    max_runs: u64,
+    mut run: impl FnMut(&Plan) -> TriedRun,
+    stops: impl Fn(Progress) -> bool,
+) -> Shrunk {
+    let shrinker =
+        Shrinker::new(run(replay.plan()), replay, &failure(), max_runs).expect("it fails");
+    let cancel = Cancel::default();
+    let mut progress = |progress| {
+        if stops(progress) {
+            cancel.cancel();
+        }
+    };
+    let shrunk = shrinker.run_with(&mut progress, &mut |plans, see| {
+        pool::sequential(&cancel, plans, |plan| Ok(run(&plan)), see)
+    });
+    shrunk.expect("`run` has no errors").0
+}
+
+fn shrink(replay: &Replay, max_runs: u64, run: impl FnMut(&Plan) -> TriedRun) -> Shrunk {
+    shrink_until(replay, max_runs, run, |_| false)
+}
+
+/// Shrinks [`LONG`] on several threads. `run` gets the token that cancels it.
+fn shrink_parallel(
+    threads: usize,
+    max_runs: u64,
+    cancel: &Cancel,
+    run: impl Fn(&Plan, &Cancel) -> TriedRun + Sync,
+) -> Shrunk {
+    let threads = NonZero::new(threads).expect("there is a thread");
+    let shrinker =
+        Shrinker::new(failed(true), &replay(LONG), &failure(), max_runs).expect("it fails");
+    let shrunk = shrinker.run_with(&mut |_| {}, &mut |plans, see| {
+        pool::parallel(threads, cancel, plans, |plan, _, cancel| Ok(run(&plan, cancel)), see)
+    });
+    shrunk.expect("`run` has no errors").0
 }
 
 /// Shrinks a run that fails whenever `fails` returns true for its plan and text.
 #[track_caller]
 fn shrunk(lines: &str, fails: impl Fn(&Plan, &str) -> bool) -> (Shrunk, Vec<String>) {
-    let mut run = |plan: &Plan| {
+    let run = |plan: &Plan| {
         let text = text_of(plan);
         failed(fails(plan, &text))
     };
-    let shrunk =
-        shrink(&replay(lines), &failure(), 10_000, &mut run, &mut |_| true).expect("it fails");
+    let shrunk = shrink(&replay(lines), 10_000, run);
     let lines = shrunk.replay.to_string().lines().skip(1).map(str::to_owned).collect();
     (shrunk, lines)
 }
@@ -88,7 +123,7 @@ fn the_operations_of_the_finding_are_tried_first() {
     let lines: String =
         (0..2_000).map(|n| format!("at {n}ms client {} add {n}\n", n % 6)).collect();
     let needed = [Value::from(700_u64), Value::from(1_301_u64)];
-    let mut run = |plan: &Plan| {
+    let run = |plan: &Plan| {
         let operations = plan.operations.as_deref().unwrap_or_default();
         let id_of = |value: &Value| {
             let index = operations.iter().position(|operation| operation.value == *value)?;
@@ -99,9 +134,9 @@ fn the_operations_of_the_finding_are_tried_first() {
         let named: BTreeSet<_> = needed.iter().filter_map(id_of).collect();
         let has_failed = named.len() == needed.len();
         let suspects = Suspects { named, ..Suspects::default() };
-        TriedRun { suspects, ..failed(has_failed).into() }
+        TriedRun { suspects, ..failed(has_failed) }
     };
-    let shrunk = shrink_tried(&replay(&lines), &mut run);
+    let shrunk = shrink(&replay(&lines), 10_000, run);
     assert_eq!((shrunk.before.operations, shrunk.after.operations), (2_000, 2));
     assert!(shrunk.runs < 60, "{} runs", shrunk.runs);
 }
@@ -111,14 +146,14 @@ fn the_stall_during_the_operations_of_the_finding_is_isolated_in_one_run() {
     let stall = |n: u64| format!("at {}ms for 50ms stall n0 at write(log) hit {n}\n", 100 * n);
     let lines = String::from_iter((1..=200).map(stall)) + "at 3010ms client 0 add 1\n";
     let mut sizes = Vec::new();
-    let mut run = |plan: &Plan| {
+    let run = |plan: &Plan| {
         let text = text_of(plan);
         sizes.push((text.matches("stall n0").count(), plan.time_limit.as_secs()));
         let periods = vec![Duration::from_millis(3_010)..Duration::from_millis(3_060)];
         let suspects = Suspects { periods, ..Suspects::default() };
-        TriedRun { suspects, ..failed(text.contains("hit 30\n")).into() }
+        TriedRun { suspects, ..failed(text.contains("hit 30\n")) }
     };
-    shrink_tried(&replay(&lines), &mut run);
+    shrink(&replay(&lines), 10_000, run);
     assert_eq!(sizes[..2], [(200, 100), (1, 4)]);
 }
 
@@ -135,16 +170,14 @@ fn bystanders_are_removed_in_few_runs_if_all_other_operations_are_needed() {
             )
         })
         .collect();
-    let mut run = |plan: &Plan| {
+    let run = |plan: &Plan| {
         let adds = plan.operations.iter().flatten().filter(|operation| operation.thread == 0);
         let of_thread = |thread| (0..100).map(|index| (thread, index)).collect();
         let (named, failed, reads) = ([(0, 29)].into(), of_thread(1), of_thread(2));
         let suspects = Suspects { named, failed, reads, ..Suspects::default() };
-        TriedRun { suspects, ..self::failed(adds.count() >= 30).into() }
+        TriedRun { suspects, ..self::failed(adds.count() >= 30) }
     };
-    let replay = replay(&lines);
-    let shrinker = Shrinker::new(run(replay.plan()), &replay, &failure(), 7).expect("it fails");
-    assert_eq!(sequential(shrinker, &mut run, &mut |_| true).after.operations, 30);
+    assert_eq!(shrink(&replay(&lines), 7, run).after.operations, 30);
 }
 
 #[test]
@@ -220,8 +253,8 @@ fn unnecessary_micro_operations_are_removed() {
     let text =
         format!("plan {json}\nat 1s client 0 txn [[:append 1 1] [:r 2 nil] [:append 3 1]]\n");
     let replay: Replay = text.parse().expect("it is a replay");
-    let mut run = |plan: &Plan| failed(text_of(plan).contains("[:r 2 nil]"));
-    let shrunk = shrink(&replay, &failure(), 1_000, &mut run, &mut |_| true).expect("it fails");
+    let run = |plan: &Plan| failed(text_of(plan).contains("[:r 2 nil]"));
+    let shrunk = shrink(&replay, 1_000, run);
     assert!(
         shrunk.replay.to_string().ends_with("client 0 txn [[:r 2 nil]]\n"),
         "{}",
@@ -237,17 +270,16 @@ fn only_the_delays_that_matter_are_kept() {
         dest: "n2".into(),
         delay: Duration::from_millis(delay_ms),
     };
-    let mut run = |plan: &Plan| {
+    let run = |plan: &Plan| {
         let is_late = |delay: &crate::plan::PlannedDelay| {
             delay.0.src.as_str() == "n1" && delay.0.delay.as_millis() == 7
         };
         let has_failed = plan.delays.as_ref().is_none_or(|delays| delays.iter().any(is_late));
         let delays =
             Some(vec![delay(1, "n0", 7), delay(2, "n1", 7), delay(3, "n1", 7), delay(4, "n1", 9)]);
-        Attempt { delays, ..failed(has_failed && plan.nodes.len() == 3) }
+        TriedRun { delays, ..failed(has_failed && plan.nodes.len() == 3) }
     };
-    let shrunk =
-        shrink(&replay(LONG), &failure(), 10_000, &mut run, &mut |_| true).expect("it fails");
+    let shrunk = shrink(&replay(LONG), 10_000, run);
     let text = shrunk.replay.to_string();
     let lines: Vec<&str> = text.lines().skip(1).collect();
     assert!(matches!(lines[..], [line] if line.ends_with("n1 to n2 takes 7ms")), "{text}");
@@ -267,25 +299,11 @@ fn the_number_of_threads_changes_nothing() {
         // The failure also depends on the seed.
         failed(text.contains("add 3") && text.contains("cut ") && plan.seed % 3 != 2)
     };
-    let replay = replay(LONG);
     for max_runs in [10_000, 60] {
-        let one = shrink(&replay, &failure(), max_runs, &mut |plan| fails(plan), &mut |_| true);
-        let one = one.expect("it fails");
+        let one = shrink(&replay(LONG), max_runs, fails);
         for thread_count in [1, 2, 5] {
-            let thread_count = NonZero::new(thread_count).expect("there is a thread");
-            let first = fails(replay.plan()).into();
-            let run = |plan: &Plan, _: &Worker| fails(plan).into();
-            let keep_going = &mut |_| true;
-            let many = shrink_side_by_side(
-                thread_count,
-                first,
-                &replay,
-                &failure(),
-                max_runs,
-                &run,
-                keep_going,
-            );
-            let many = many.expect("it fails");
+            let many =
+                shrink_parallel(thread_count, max_runs, &Cancel::default(), |plan, _| fails(plan));
             assert_eq!(many.replay.to_string(), one.replay.to_string(), "{thread_count} threads");
             assert_eq!(
                 (many.runs, many.is_minimal, &many.passes),
@@ -297,25 +315,15 @@ fn the_number_of_threads_changes_nothing() {
 
 #[test]
 fn a_parallel_search_can_be_canceled() {
-    // Each run lasts until it is canceled.
-    let run = |_: &Plan, worker: &Worker| {
-        while worker.stop().load(std::sync::atomic::Ordering::Relaxed) == 0 {
+    let search = Cancel::default();
+    // Each run lasts until the cancellation of the search reaches it.
+    let shrunk = shrink_parallel(2, 1_000, &search, |_, run| {
+        search.cancel();
+        while !run.is_canceled() {
             std::thread::yield_now();
         }
-        failed(true).into()
-    };
-    let thread_count = NonZero::new(2).expect("two");
-    let mut keep_going = |_| false;
-    let shrunk = shrink_side_by_side(
-        thread_count,
-        failed(true).into(),
-        &replay(LONG),
-        &failure(),
-        1_000,
-        &run,
-        &mut keep_going,
-    );
-    let shrunk = shrunk.expect("it fails");
+        failed(false)
+    });
     assert_eq!((shrunk.is_minimal, shrunk.after), (false, shrunk.before));
 }
 
@@ -333,34 +341,27 @@ fn the_recovery_time_is_not_shortened() {
 #[test]
 fn a_conclusive_run_never_shrinks_to_an_inconclusive_one() {
     let shrink_from = |starts_inconclusive| {
-        let mut run = |plan: &Plan| {
+        let run = |plan: &Plan| {
             let operations = plan.operations.as_ref().map_or(0, Vec::len);
-            TriedRun {
-                is_inconclusive: starts_inconclusive || operations < 4,
-                ..failed(true).into()
-            }
+            TriedRun { is_inconclusive: starts_inconclusive || operations < 4, ..failed(true) }
         };
-        shrink_tried(&replay(LONG), &mut run).after.operations
+        shrink(&replay(LONG), 10_000, run).after.operations
     };
     assert_eq!((shrink_from(false), shrink_from(true)), (4, 0));
 }
 
 #[test]
 fn a_limit_stops_with_the_smallest_run_so_far() {
-    let mut run = |_: &Plan| failed(true);
-    let shrunk = shrink(&replay(LONG), &failure(), 3, &mut run, &mut |_| true).expect("it fails");
+    let shrunk = shrink(&replay(LONG), 3, |_| failed(true));
     assert_eq!((shrunk.runs, shrunk.is_minimal), (3, false));
-    let shrunk =
-        shrink(&replay(LONG), &failure(), 100, &mut run, &mut |progress| progress.runs < 5)
-            .expect("it fails");
+    let shrunk = shrink_until(&replay(LONG), 100, |_| failed(true), |progress| progress.runs >= 5);
     assert_eq!((shrunk.runs, shrunk.is_minimal), (5, false));
 }
 
 #[test]
 fn a_run_that_does_not_fail_again_is_an_error() {
-    let error = shrink(&replay(LONG), &failure(), 10, &mut |_| failed(false), &mut |_| true)
-        .expect_err("it does not fail");
-    assert_eq!(error, NotRepeated { expected: failure(), found: None });
+    let error = Shrinker::new(failed(false), &replay(LONG), &failure(), 10).err();
+    assert_eq!(error, Some(NotRepeated { expected: failure(), found: None }));
 }
 
 messages! {

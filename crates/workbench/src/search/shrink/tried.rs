@@ -5,15 +5,17 @@ use std::ops::Range;
 use std::time::Duration;
 
 use glomers_check::{Finding, Operation, OperationKind, Process, Subject, Value};
+use glomers_world::LinkDelay;
 
-use super::Attempt;
 use crate::plan::{FaultScript, Plan};
 use crate::verdict::{Conclusion, Failure};
 
 /// The outcome of one run, with hints for finding a smaller one.
 #[derive(Debug, Clone, Default)]
 pub struct TriedRun {
-    pub(super) attempt: Attempt,
+    pub(super) failure: Option<Failure>,
+    /// The delay of each message between nodes, if known.
+    pub(super) delays: Option<Vec<LinkDelay>>,
     /// Whether the run is inconclusive, so that correct nodes may fail it too.
     pub(super) is_inconclusive: bool,
     /// The weakest isolation levels that the transactions violate. One bug can cause many kinds of
@@ -43,13 +45,14 @@ impl TriedRun {
             sentence: conclusion.sentence.clone(),
             history: if conclusion.failure.is_some() { history.to_vec() } else { Vec::new() },
             faults: Some(conclusion.faults.clone()),
-            attempt: conclusion.into(),
+            failure: conclusion.failure,
+            delays: conclusion.delays,
         }
     }
 
     /// How it failed, if it did.
     pub fn failure(&self) -> Option<&Failure> {
-        self.attempt.failure.as_ref()
+        self.failure.as_ref()
     }
 
     /// The verdict in one sentence.
@@ -72,12 +75,6 @@ impl TriedRun {
             && self.broken_levels == other.broken_levels;
         (expected.is_shown_by(failure) || breaks_same_levels)
             && (other.is_inconclusive || !self.is_inconclusive)
-    }
-}
-
-impl From<Attempt> for TriedRun {
-    fn from(attempt: Attempt) -> Self {
-        Self { attempt, ..Self::default() }
     }
 }
 

@@ -98,7 +98,7 @@ impl Campaign {
     }
 
     /// A sweep with all strategies, and without a probe.
-    pub(crate) fn unprobed(plan: Plan, limits: Limits) -> Self {
+    pub fn unprobed(plan: Plan, limits: Limits) -> Self {
         Self::new(plan, limits, Subject::default()).expect("every fault has a strategy")
     }
 
@@ -281,3 +281,5 @@ fn deal(members: &mut [Member]) -> Vec<Slot> {
 
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod variation_tests;

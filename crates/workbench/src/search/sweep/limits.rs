@@ -59,7 +59,7 @@ pub struct Limits {
     pub fixes_recovery: bool,
     /// Whether the options are those of a challenge's official test.
     pub is_official: bool,
-    /// The [work](crate::internal::work) after which a seed without a sign of a failure is
+    /// The [work](glomers_world::World::work) after which a seed without a sign of a failure is
     /// abandoned.
     pub max_work: Option<u64>,
     /// The names of the selected strategies. Empty for all.
@@ -68,7 +68,7 @@ pub struct Limits {
 
 impl Limits {
     /// The seeds choose only what `swarm` lists, and only among the plan's faults.
-    pub(crate) fn only(swarm: Swarm) -> Self {
+    pub fn only(swarm: Swarm) -> Self {
         let plan = || Some("the plan".to_owned());
         Self {
             swarm,

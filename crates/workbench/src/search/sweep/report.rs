@@ -286,7 +286,6 @@ impl Report {
     }
 
     /// What a sweep with planned faults has tried.
-    #[doc(hidden)]
     pub fn plan_coverage(&self) -> Option<PlanCoverage<'_>> {
         PlanCoverage::of(self.results.iter().chain(self.partial_results()))
     }
@@ -301,7 +300,6 @@ impl Report {
     }
 
     /// The messages of the test program's failures that a fault explains, with their counts.
-    #[doc(hidden)]
     pub fn allowed_messages(&self) -> Vec<(&str, u64)> {
         grouped_messages(
             self.results.iter().flat_map(|run| &run.allowed_failures).map(String::as_str),

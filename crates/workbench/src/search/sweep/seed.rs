@@ -31,7 +31,6 @@ use crate::verdict::effects::Untested;
 pub(super) const PROBE: &str = "probe";
 
 /// One seed of a sweep, for callers that record its run.
-#[doc(hidden)]
 #[derive(Debug, Clone)]
 pub struct Seed {
     pub(super) setup: Arc<Setup>,

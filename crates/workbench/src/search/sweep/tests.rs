@@ -1,5 +1,4 @@
 use super::*;
-use crate::released::sweep::sweep;
 
 pub(super) fn result(seed: u64, operations: u64, failure: Option<&str>) -> SeedResult {
     let failure = failure.map(|kind| Failure::of(&[&format!("workload: {kind}")]));
@@ -37,31 +36,21 @@ pub(super) fn result(seed: u64, operations: u64, failure: Option<&str>) -> SeedR
     }
 }
 
-fn run(seed: u64) -> Option<SeedResult> {
-    Some(match seed % 5 {
+fn run(seed: u64) -> SeedResult {
+    match seed % 5 {
         3 => result(seed, 1_000_000 - seed, Some("lost")),
         4 if seed > 10 => result(seed, seed, Some("stale")),
         _ => result(seed, seed, None),
-    })
+    }
 }
 
-fn report(seeds: Range<u64>, thread_count: usize) -> Report {
-    collect(seeds.filter_map(run), thread_count)
+fn report(seeds: Range<u64>) -> Report {
+    collect(seeds.map(run))
 }
 
-/// The report on results that arrive from `thread_count` threads.
-fn collect(results: impl Iterator<Item = SeedResult>, thread_count: usize) -> Report {
-    let by_seed: BTreeMap<u64, SeedResult> = results.map(|result| (result.seed, result)).collect();
+fn collect(all: impl IntoIterator<Item = SeedResult>) -> Report {
     let mut results = Results::default();
-    sweep(
-        by_seed.keys().copied(),
-        thread_count,
-        &|seed| by_seed.get(&seed).cloned(),
-        &mut |mut result| {
-            results.add(&mut result);
-            true
-        },
-    );
+    all.into_iter().for_each(|mut result| results.add(&mut result));
     results.report()
 }
 
@@ -93,7 +82,7 @@ fn missing(results: &Results, seeds: Range<u64>) -> Vec<u64> {
 
 #[test]
 fn failures_are_grouped_with_the_shortest_run_first() {
-    let report = report(0..20, 3);
+    let report = report(0..20);
     let seeds: Vec<&[u64]> = report.groups().iter().map(|group| &group.seeds[..]).collect();
     assert_eq!(seeds, [&[14, 19][..], &[18, 13, 8, 3]]);
     insta::assert_snapshot!(report, @r"
@@ -119,7 +108,7 @@ fn text_from_nodes_is_escaped() {
         goals: serde_json::from_value(goals).expect("goals"),
         ..result(1, 1, Some(hidden))
     };
-    let text = collect([result].into_iter(), 1).to_string();
+    let text = collect([result]).to_string();
     assert_eq!(text.matches(r"\u{202e}").count(), 4, "{text}");
     assert!(
         text.chars().all(|next| next == '\n' || next == ' ' || next.is_ascii_graphic()),
@@ -129,7 +118,7 @@ fn text_from_nodes_is_escaped() {
 
 #[test]
 fn a_sweep_with_missing_seeds_is_not_valid() {
-    let report = report(0..3, 1);
+    let report = report(0..3);
     assert_eq!(report.verdict(), Verdict::Valid);
     assert_eq!(report.with_skipped(1).verdict(), Verdict::Unknown);
 }
@@ -138,7 +127,7 @@ fn a_sweep_with_missing_seeds_is_not_valid() {
 fn runs_without_a_verdict_say_why() {
     let without =
         |seed| SeedResult { validity: Verdict::Unknown, ..result(seed, 100 - seed, None) };
-    let report = collect([result(1, 1, None), without(2), without(3)].into_iter(), 1);
+    let report = collect([result(1, 1, None), without(2), without(3)]);
     insta::assert_snapshot!(report, @r"
     2 seeds had no verdict (seeds 2 and 3):
       seed 3, 97 operations: Sentence 3.
@@ -155,10 +144,10 @@ fn a_sweep_tolerates_only_a_few_inconclusive_seeds() {
         tested_too_little: true,
         ..result(seed, 3, None)
     };
-    let all_scarce = collect([scarce(1), scarce(2)].into_iter(), 1);
+    let all_scarce = collect([scarce(1), scarce(2)]);
     assert_eq!(all_scarce.verdict(), Verdict::Unknown);
     let with_valid =
-        |count| collect((0..count).map(|seed| result(seed, 50, None)).chain([scarce(9)]), 1);
+        |count| collect((0..count).map(|seed| result(seed, 50, None)).chain([scarce(9)]));
     assert_eq!([3, 4].map(|count| with_valid(count).verdict()), [Verdict::Unknown, Verdict::Valid]);
     insta::assert_snapshot!(with_valid(4), @r"
     1 seed was inconclusive (seed 9):
@@ -179,7 +168,7 @@ fn a_sweep_tolerates_only_a_few_inconclusive_seeds() {
 }
 
 fn report_of_failures_and(other: SeedResult) -> Verdict {
-    collect([other, result(3, 50, Some("lost"))].into_iter(), 1).verdict()
+    collect([other, result(3, 50, Some("lost"))]).verdict()
 }
 
 /// Runs with random features, a few common and many rare.
@@ -199,10 +188,9 @@ fn behaviors(seeds: Range<u64>) -> Vec<SeedResult> {
 }
 
 #[test]
-fn the_number_of_threads_and_the_order_of_results_do_not_matter() {
+fn the_order_of_results_does_not_matter() {
     let runs = behaviors(0..200);
-    let one = collect(runs.iter().cloned(), 1);
-    assert_eq!(one, collect(runs.iter().cloned(), 7));
+    let one = collect(runs.iter().cloned());
     let mut reversed = Results::default();
     runs.iter().rev().chain(&runs[..10]).for_each(|run| reversed.add(&mut run.clone()));
     assert_eq!(missing(&reversed, 190..210), (200..210).collect::<Vec<u64>>());
@@ -230,13 +218,13 @@ fn coverage_matches_its_definition() {
         new_in_last_tenth: different.difference(&before).count() as u64,
     };
     assert!(expected.seen_once > 5 && expected.new_in_last_tenth > 2, "{expected:?}");
-    assert_eq!(*collect(runs.into_iter(), 3).coverage(), expected);
+    assert_eq!(*collect(runs).coverage(), expected);
 }
 
 #[test]
 fn stripped_results_of_shards_merge_into_the_same_report() {
     let runs = behaviors(0..200);
-    let whole = collect(runs.iter().cloned(), 1);
+    let whole = collect(runs.iter().cloned());
     let mut merged = Results::default();
     let (mut all, mut kept) = (0, 0);
     // Shards that overlap, each in another order.
@@ -279,22 +267,6 @@ fn a_seed_with_two_different_results_is_named() {
 }
 
 #[test]
-fn a_sweep_stops_on_request() {
-    let mut seen = BTreeSet::new();
-    sweep(0..1_000_000, 2, &run, &mut |result| {
-        seen.insert(result.seed);
-        seen.len() < 10
-    });
-    assert!((10..20).contains(&seen.len()), "{}", seen.len());
-    sweep(0..1_000_000, 2, &|seed| run(seed).filter(|_| seed < 30), &mut |result| {
-        seen.insert(result.seed);
-        true
-    });
-    assert_eq!(seen, (0..30).collect());
-    assert!(report(5..5, 2).results().is_empty());
-}
-
-#[test]
 fn the_next_new_behavior_is_estimated_from_what_was_seen_once() {
     let coverage =
         |runs, seen_once| Coverage { runs, features: 100, seen_once, new_in_last_tenth: 1 };
@@ -315,6 +287,6 @@ fn the_report_counts_the_seeds_that_may_not_repeat() {
         unrepeatable: (seed > 0).then(|| "n0 was preempted".to_owned()),
         ..result(seed, 1, None)
     };
-    let details = collect((0..3).map(result), 1).details();
+    let details = collect((0..3).map(result)).details();
     assert!(details.contains("2 seeds may not repeat:\n  seed 1: n0 was preempted"), "{details}");
 }

@@ -55,11 +55,6 @@ impl Faults {
         &self.spans
     }
 
-    /// How many faults are active after the last entry.
-    pub fn in_force(&self) -> usize {
-        self.spans.iter().filter(|span| span.end_ns.is_none()).count()
-    }
-
     /// The names of the faults in the order in which they first began.
     pub fn names(&self) -> Vec<&str> {
         let mut names = Vec::new();

@@ -1,6 +1,6 @@
 //! The one budget of a challenge, for everything but its official tests.
 //!
-//! It counts [work](glomers_workbench::internal::work), which is the same on every machine. But
+//! It counts [work](glomers_world::World::work), which is the same on every machine. But
 //! work misses computation, such as the start of a JVM. So the budget also has a CPU time, and the
 //! scarcer of the two counts.
 

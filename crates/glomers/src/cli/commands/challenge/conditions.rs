@@ -6,11 +6,10 @@
 use glomers_check::Validity;
 use glomers_workbench::diagnosis::EvidenceKind;
 use glomers_workbench::executor::{Executor, Job};
-use glomers_workbench::internal::{without_faults, work};
+use glomers_workbench::internal::without_faults;
 use glomers_workbench::plan::{KillStorage, Plan};
 use glomers_workbench::run::CheckedPlan;
 use glomers_world::Latency;
-use glomers_world::internal::end_stale_reads;
 
 use super::budget::Budget;
 use crate::cli::error::CliError;
@@ -86,7 +85,7 @@ impl Replays<'_> {
     fn passes_with_current_reads(&mut self) -> Result<bool, CliError> {
         let plan = CheckedPlan::new(self.plan.clone())?;
         let mut job = Job::new(&plan);
-        end_stale_reads(job.world());
+        job.world().end_stale_reads();
         self.is_valid(job)
     }
 
@@ -95,7 +94,7 @@ impl Replays<'_> {
             return Ok(false);
         }
         let run = self.executor.run(job)?.conclusion;
-        self.budget.charge(work(&run));
+        self.budget.charge(run.work());
         Ok(run.validity == Validity::Valid)
     }
 }

@@ -4,7 +4,7 @@
 
 use glomers_protocol::text::count;
 use glomers_workbench::executor::{Executor, Job};
-use glomers_workbench::internal::{shrink_briefly, work};
+use glomers_workbench::internal::shrink_briefly;
 use glomers_workbench::run::CheckedPlan;
 use glomers_workbench::search::shrink::{Shrinker, TriedRun};
 use glomers_workbench::verdict::WarningKind;
@@ -36,7 +36,7 @@ pub(super) fn isolate_fault(
     let bar = Bar::new("shrink", None, "");
     let replay = of_directory(&found.directory, &read_run_file(&found.directory)?)?;
     let first = executor.run(Job::new(replay.checked()).with_history())?;
-    budget.charge(work(&first.conclusion));
+    budget.charge(first.conclusion.work());
     let first = TriedRun::new(replay.plan(), first.conclusion, &first.history);
     let Ok(shrinker) = Shrinker::new(first, &replay, &failure, MAX_RUNS) else {
         found.conclusion.add_explanation(

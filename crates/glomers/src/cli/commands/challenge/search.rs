@@ -5,7 +5,7 @@ use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};
 
 use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::internal::{Backlog, has_thread_switches};
+use glomers_workbench::internal::Backlog;
 use glomers_workbench::search::sweep::{SeedResult, Verdict};
 use glomers_world::HAS_SUPERVISOR;
 use serde::{Deserialize, Serialize};
@@ -196,7 +196,7 @@ impl Progress {
         let ended = sweep(stage, first + self.seeds..first + count, max_work, |result, run| {
             budget.charge(run.work());
             let is_first_with_stalls = kind == SweepKind::Stalls && self.seeds == 0;
-            if is_first_with_stalls && !has_thread_switches(run.conclusion()) {
+            if is_first_with_stalls && !run.conclusion().has_thread_switches() {
                 self.lacks_threads = true;
                 return ControlFlow::Break(());
             }

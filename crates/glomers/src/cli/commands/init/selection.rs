@@ -6,9 +6,7 @@ use std::num::NonZero;
 
 use glomers_check::Mode;
 use glomers_protocol::text::{count, list};
-use glomers_workbench::internal::{
-    CONTAINER_ADVICE, Rehearsal, RehearsalEnd, rehearse, share_images,
-};
+use glomers_workbench::internal::{CONTAINER_ADVICE, Rehearsal, RehearsalEnd, rehearse};
 use glomers_workbench::plan::ClusterFile;
 
 use super::{MAX_LISTED, Project, note};
@@ -282,7 +280,7 @@ impl<'a> Selector<'a> {
             return own_error(error).map(Attempt::NotBuilt);
         }
         match &self.prepared {
-            Some(prepared) => share_images(prepared, &mut file),
+            Some(prepared) => file.share_images(prepared),
             None => match cluster::create_images(file, &plan, true) {
                 Ok(prepared) => file = self.prepared.insert(prepared).clone(),
                 Err(error) => return own_error(error).map(Attempt::NotPrepared),

@@ -3,7 +3,7 @@
 use anstyle::Style;
 use glomers_protocol::text;
 use glomers_workbench::diagnosis::trail::{Step, Trail};
-use glomers_workbench::internal::{SourceLine, needed_values, source_lines};
+use glomers_workbench::internal::{SourceLine, source_lines};
 use glomers_workbench::verdict::Warning;
 
 use crate::execution::Report;
@@ -81,7 +81,7 @@ pub(crate) fn calls(calls: &[Call], columns: Option<usize>) -> String {
 /// A trail: its conclusions, then every step.
 pub(crate) fn trail(trail: &Trail, columns: Option<usize>) -> String {
     let conclusions = trail.conclusions.iter().cloned();
-    let replays = trail.experiment().into_iter().chain(needed_values(trail));
+    let replays = trail.experiment().into_iter().chain(trail.needed_values());
     let conclusions = conclusions.chain(replays.map(ToString::to_string));
     let mut steps = String::new();
     if !trail.steps.is_empty() {

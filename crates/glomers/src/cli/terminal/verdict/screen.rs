@@ -7,7 +7,7 @@ use glomers_check::{Finding, FindingKind, RemarkKind};
 use glomers_protocol::{NodeId, text};
 use glomers_workbench::diagnosis::EvidenceKind;
 use glomers_workbench::diagnosis::trail::{Step, Trail};
-use glomers_workbench::internal::{Policy, is_explained, needed_values};
+use glomers_workbench::internal::{Policy, is_explained};
 
 use super::full::{self, sections};
 use super::steps::{self, Line, omitted};
@@ -259,7 +259,7 @@ impl Screen {
         facts.retain(|fact| Some(fact) != states.as_ref());
         let cause = trail.cause().map_or_else(|| leading_facts(&facts), ToString::to_string);
         let cause = if cause.is_empty() { cause } else { self.clipped(&cause, "", "", CAUSE_ROWS) };
-        let values = needed_values(trail).map(ToString::to_string);
+        let values = trail.needed_values().map(ToString::to_string);
         cause + &self.whole(states, "", STATES_ROWS) + &self.whole(values, "", VALUES_ROWS)
     }
 

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use glomers_node::{CrashLoss, Time};
+use glomers_node::Time;
+use glomers_node::sans_io::CrashLoss;
 use glomers_world::internal::exec_filter::ExecFilter;
-use glomers_world::internal::surroundings;
 use glomers_world::{
     Deviation, ExitReport, HostIndex, LoggedError, ProcessSpec, TcpOptions, World,
 };
@@ -56,7 +56,7 @@ pub(super) fn observe(
 ) -> Result<String, PrepareError> {
     let mut migration = Migration::new(file, world, launcher, signal)?;
     migration.start_stores()?;
-    surroundings(&mut migration.world).exec_filter = Some(filter);
+    migration.world.surroundings().exec_filter = Some(filter);
     migration.execute()?;
     Ok(migration.describe_end())
 }
@@ -68,7 +68,7 @@ impl<'a> Migration<'a> {
         launcher: &'a ProcessSpec,
         signal: &'static AtomicUsize,
     ) -> Result<Self, RunError> {
-        surroundings(&mut world).features.awaits_java_compiler = true;
+        world.surroundings().features.awaits_java_compiler = true;
         let nodes = file.nodes().unwrap_or_default();
         let mut servers = Servers::new(file, &nodes, &mut world)?;
         servers.has_deploys = true;

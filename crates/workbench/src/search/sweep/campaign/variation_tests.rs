@@ -1,3 +1,5 @@
+//! How the seeds of a sweep without a probe vary its plan.
+
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -6,9 +8,14 @@ use glomers_world::{Latency, LatencyDistribution, LinkOrder};
 
 use super::*;
 use crate::plan::{FaultScript, numbered_nodes};
-use crate::run::nemeses::STALL;
-use crate::run::nemeses::adversary::pin_tactic;
+use crate::run::nemeses::adversary::{FAULTS, pin_tactic};
+use crate::run::nemeses::{ADVERSARY, STALL};
 use crate::run::{nemeses, registry};
+use crate::search::sweep::Swarm;
+
+fn vary(plan: &Plan, swarm: Swarm, seed: u64) -> (Plan, String) {
+    Campaign::unprobed(plan.clone(), Limits::only(swarm)).plan(seed)
+}
 
 fn plan() -> Plan {
     let mut plan = Plan::new("broadcast", 0);
@@ -101,16 +108,15 @@ fn consensus_gets_three_nodes_unless_the_plan_has_fewer() {
 
 #[test]
 fn seeds_grow_unless_the_plan_depends_on_its_length() {
-    let lengths = |plan: &Plan| {
-        [0, 20, 100, u64::MAX].map(|seed| vary(plan, Swarm::ALL, seed).0.time_limit.as_secs())
+    let lengths = |plan, fixes_length| {
+        let campaign =
+            Campaign::unprobed(plan, Limits { fixes_length, ..Limits::only(Swarm::ALL) });
+        [0, 20, 100, u64::MAX].map(|seed| campaign.plan(seed).0.time_limit.as_secs())
     };
-    let mut growing = plan();
-    growing.load.grows_with_seed = true;
-    assert_eq!(lengths(&growing), [10, 20, 60, 60]);
+    assert_eq!(lengths(plan(), false), [10, 20, 60, 60]);
+    assert_eq!(lengths(plan(), true), [60; 4]);
     let nemesis_script = Some(FaultScript::new("at 30s kill n1"));
-    for fixed in [plan(), Plan { nemesis_script, ..growing }] {
-        assert_eq!(lengths(&fixed), [60; 4]);
-    }
+    assert_eq!(lengths(Plan { nemesis_script, ..plan() }, false), [60; 4]);
 }
 
 #[test]
@@ -183,12 +189,15 @@ fn the_adversary_gets_only_the_faults_that_were_named() {
 
 #[test]
 fn only_consensus_workloads_get_faults_by_default() {
+    let has_faults = |plan| {
+        let limits = Limits { faults_ruled_out_by: None, ..Limits::only(Swarm::ALL) };
+        let campaign = Campaign::unprobed(plan, limits);
+        let plans = Vec::from_iter((0..20).map(|seed| campaign.plan(seed).0));
+        assert!(!plans.iter().any(|plan| plan.has_fault("kill")));
+        plans.iter().any(Plan::has_faults)
+    };
     let plan = Plan::new("lin-kv", 0);
-    let faulty = with_default_faults(&plan).expect("lin-kv gets faults");
-    assert!(!faulty.nemesis.iter().any(|name| name == "kill"));
-    let total = Plan { availability: AvailabilityGoal::Total, ..plan.clone() };
-    let lone = Plan { nodes: plan.nodes[..1].to_vec(), ..plan };
-    for plan in [faulty, total, lone, Plan::new("broadcast", 0)] {
-        assert_eq!(with_default_faults(&plan), None);
-    }
+    assert!(has_faults(plan.clone()));
+    assert!(!has_faults(Plan { nodes: plan.nodes[..1].to_vec(), ..plan }));
+    assert!(!has_faults(Plan::new("broadcast", 0)));
 }
