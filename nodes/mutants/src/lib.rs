@@ -2,7 +2,7 @@
 //!
 //! A bug is a patch beside its node: `nodes/broadcast/mutants/lost-retry.patch`. The build script
 //! applies each to a copy of the node's sources, which becomes a module of this crate.
-//! `CONTRIBUTING.md` has the command that sweeps them all.
+//! `README.md` has the command that sweeps them all.
 //!
 //! To add a bug, change the node, write a sentence and the output of
 //! `git diff --relative=nodes/lin-kv` to a file in its `mutants` folder, and undo the change.

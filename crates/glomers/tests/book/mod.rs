@@ -38,7 +38,16 @@ fn all_pages() -> Vec<Page> {
     let crates = fs::read_dir(root().join("crates")).expect("the crates are there");
     paths.extend(crates.map(|directory| directory.expect("readable").path().join("README.md")));
     paths.extend(files(root(), "md"));
-    paths.extend(["bench/README.md", "nodes/first-steps/README.md"].map(|name| root().join(name)));
+    let folders = [
+        "bench",
+        "crates/check/tests",
+        "crates/glomers/tests",
+        "crates/lockstep/tests",
+        "nodes/first-steps",
+        "nodes/mutants",
+        "packaging",
+    ];
+    paths.extend(folders.map(|folder| root().join(folder).join("README.md")));
     paths.iter().map(|path| Page::read(path)).collect()
 }
 
