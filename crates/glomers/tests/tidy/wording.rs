@@ -40,9 +40,6 @@ const REJECTED: &[(&str, &str)] = &[
 /// Released names and keys that contain a rejected word, and correct phrases that contain one.
 const RELEASED: &[&str] = &[
     "tested_too_little",
-    ".behaviour",
-    "behaviour:",
-    "`behaviour`",
     "\"time-out\"",
     "\"nobody\"",
     "kill nobody",

@@ -1,5 +1,4 @@
-//! Runs one test under many seeds, and reports which failures occurred, how often, and how much new
-//! behavior the last seeds still showed.
+//! Runs one test under many seeds, and reports which failures occurred, and how often.
 //!
 //! A seed gets its plan in `campaign`, runs in `seed`, and gets its verdict from `search::judge`.
 //!
@@ -8,7 +7,6 @@
 //! - `strategies`: the table of the ways to look for bugs; `turn` and `swarm`: their shared steps;
 //! - `varied`: the values of a cluster file's settings in each seed, and their upgrades;
 //! - `backlog`: the seeds whose failed runs have no verdict yet;
-//! - `behavior`: what a run did, as a set of features, and an estimate of what is still unseen;
 //! - `goals`: the nodes' assertions that must hold in at least one run;
 //! - `cases`: the verdicts on a test program's cases; `problems`: a seed's other failures;
 //! - `reruns`: what varies in a message; `rows`: the failures by cause; `acceptance`: their filter;
@@ -19,7 +17,6 @@
 
 pub(crate) mod acceptance;
 pub(crate) mod backlog;
-mod behavior;
 pub(crate) mod campaign;
 pub(crate) mod cases;
 pub(crate) mod coverage;
@@ -50,8 +47,6 @@ use glomers_check::{RemarkKind, Validity};
 use serde::{Deserialize, Serialize};
 
 use self::backlog::UnfinishedSeed;
-use self::behavior::Features;
-pub use self::behavior::{Behavior, Coverage};
 pub use self::goals::Goals;
 pub use self::limits::Swarm;
 use self::problems::Problem;
@@ -106,8 +101,6 @@ pub struct SeedResult {
     /// The hash over every event.
     #[serde(with = "hex")]
     pub trace_hash: u64,
-    /// The features of what the run did.
-    pub behaviour: Behavior,
     /// The nodes' assertions that must hold in at least one run.
     #[serde(default, skip_serializing_if = "Goals::is_empty")]
     pub goals: Goals,
@@ -275,7 +268,6 @@ impl SeedResult {
                 .map(|_| conclusion.counts.ok),
             virtual_ms: conclusion.ended_at.as_ns() / 1_000_000,
             trace_hash: conclusion.trace_hash,
-            behaviour: Behavior::default(),
             goals: Goals::of(&conclusion.properties),
             untested: Untested::of(account),
             stalls: account.stalls_threads.then(|| account.stalls()),
@@ -299,7 +291,6 @@ fn first_faults(script: &str) -> Vec<String> {
 pub struct Results {
     by_seed: BTreeMap<u64, SeedResult>,
     unfinished: BTreeMap<u64, UnfinishedSeed>,
-    features: Features,
     goals: Goals,
     differing: BTreeSet<u64>,
 }
@@ -307,20 +298,14 @@ pub struct Results {
 impl Results {
     /// Adds a result. If a seed is added twice, the worse result counts.
     ///
-    /// Strips from `result` the features that the report does not need. The report only needs each
-    /// feature's first seed, and whether more than one run had it. The stripped result is small,
-    /// and gives the same report when merged with other results.
+    /// Strips from `result` the goals that earlier results have. The stripped result is small, and
+    /// gives the same report when merged with those.
     pub fn add(&mut self, result: &mut SeedResult) {
-        self.features.keep_new(result.seed, &mut result.behaviour);
         self.goals.keep_new(&mut result.goals);
         if let Some(failure) = &mut result.failure {
             failure.symptom.clone_from(&result.symptom);
         }
-        let kept = SeedResult {
-            behaviour: Behavior::default(),
-            goals: Goals::default(),
-            ..result.clone()
-        };
+        let kept = SeedResult { goals: Goals::default(), ..result.clone() };
         match self.by_seed.entry(result.seed) {
             Entry::Vacant(entry) => _ = entry.insert(kept),
             Entry::Occupied(mut entry) => {
@@ -358,7 +343,7 @@ impl Results {
     pub fn report(self) -> Report {
         let mut unfinished = Vec::from_iter(self.unfinished.into_values());
         unfinished.retain(|it| !self.by_seed.contains_key(&it.seed));
-        Report::new(self.by_seed.into_values().collect(), unfinished, &self.features, self.goals)
+        Report::new(self.by_seed.into_values().collect(), unfinished, self.goals)
     }
 }
 

@@ -10,10 +10,9 @@ use glomers_check::internal::CompactSort;
 use glomers_protocol::text::{escape, list};
 
 use super::backlog::UnfinishedSeed;
-use super::behavior::Features;
 use super::coverage::PlanCoverage;
 use super::doubts::Doubt;
-use super::{Coverage, Goals, SeedResult, Verdict, rows};
+use super::{Goals, SeedResult, Verdict, rows};
 use crate::run::account::CommandTally;
 use crate::search::judge::LONG_RECOVERY;
 use crate::text::{count, excerpt, grouped, joined};
@@ -25,8 +24,6 @@ use crate::workloads::test_program::grouped_messages;
 const MAX_DETAILED: usize = 3;
 /// The same for groups that only their messages tell apart.
 const MAX_MESSAGES: usize = 10;
-/// With fewer runs, the estimate of unseen behavior means nothing.
-const MIN_RUNS_FOR_COVERAGE: u64 = 10;
 
 /// The outcome of a sweep.
 #[derive(Debug, Clone, PartialEq)]
@@ -34,7 +31,6 @@ pub struct Report {
     results: Vec<SeedResult>,
     unfinished: Vec<UnfinishedSeed>,
     groups: Vec<Group>,
-    coverage: Coverage,
     goals: Goals,
     /// The number of planned seeds without a result.
     skipped: u64,
@@ -69,7 +65,6 @@ impl Report {
     pub(super) fn new(
         results: Vec<SeedResult>,
         unfinished: Vec<UnfinishedSeed>,
-        features: &Features,
         goals: Goals,
     ) -> Self {
         let mut by_failure: BTreeMap<String, Vec<&SeedResult>> = BTreeMap::new();
@@ -83,10 +78,7 @@ impl Report {
         groups.compact_sort_by_key(|group| {
             (group.failure.is_about_success(), group.operations, group.seeds[0])
         });
-        let last_tenth = results.len() - results.len().div_ceil(10);
-        let coverage =
-            features.coverage(results.len(), results.get(last_tenth).map_or(0, |run| run.seed));
-        Self { results, unfinished, groups, coverage, goals, skipped: 0 }
+        Self { results, unfinished, groups, goals, skipped: 0 }
     }
 
     /// Records that this many planned seeds have no result. Such a sweep is not valid.
@@ -95,7 +87,7 @@ impl Report {
         Self { skipped, ..self }
     }
 
-    /// The results, by seed, without their behavior.
+    /// The results, by seed.
     pub fn results(&self) -> &[SeedResult] {
         &self.results
     }
@@ -103,11 +95,6 @@ impl Report {
     /// The failures, the one with the shortest run first.
     pub fn groups(&self) -> &[Group] {
         &self.groups
-    }
-
-    /// How much of the nodes' behavior was seen.
-    pub fn coverage(&self) -> &Coverage {
-        &self.coverage
     }
 
     /// The nodes' assertions that must hold in at least one run, and whether they did.
@@ -223,15 +210,6 @@ impl Report {
             text.extend(self.progress().into_iter().chain(commands));
             text.extend(restriction.map(|sentence| format!("{}\n", escape(sentence))));
             text.extend(self.late_seeds(unit));
-        }
-        // The estimate knows only messages, and nothing about the orders of threads.
-        if validity == Validity::Valid
-            && self.coverage.runs >= MIN_RUNS_FOR_COVERAGE
-            && self.results.iter().all(|run| run.stalls.unwrap_or(0) == 0)
-            && planned.is_none_or(|coverage| coverage.has_episodes())
-            && self.coverage.runs_to_next_new().is_some()
-        {
-            let _ = writeln!(text, "{}", self.coverage);
         }
         text
     }

@@ -14,8 +14,8 @@ use super::strategies::{OVERLAP, Strategy};
 use super::swarm::has_final_operations;
 use super::tried::ServiceResult;
 use super::turn::fault_name;
-use super::{Behavior, SeedResult, Verdict};
-use crate::executor::{ExecuteError, Executor, Job};
+use super::{SeedResult, Verdict};
+use crate::executor::ExecuteError;
 use crate::plan::cases::{DataCheck, Gap};
 use crate::plan::service::role;
 use crate::plan::{KillStorage, Plan};
@@ -84,7 +84,7 @@ impl Seed {
     /// Calls `execute` with each plan that its verdict needs. Most seeds need only their own.
     pub(super) fn decide<T>(
         mut self,
-        execute: impl Fn(Self) -> Result<Run<(Behavior, T)>, ExecuteError>,
+        execute: impl Fn(Self) -> Result<Run<T>, ExecuteError>,
     ) -> Result<(SeedResult, Run<T>), ExecuteError> {
         if glomers_world::HAS_SUPERVISOR && !self.cases.is_empty() {
             let suite = self.clone();
@@ -95,32 +95,22 @@ impl Seed {
         let baselines = Some(&self.setup.baselines);
         let judged = judge_with(first, Policy::of(&self.plan), baselines, &control)?;
         let mut result = self.result(&judged);
-        let Run { plan, conclusion, record: (behavior, record) } = judged.into_run();
+        let run = judged.into_run();
+        let Run { plan, conclusion, .. } = &run;
         if result.validity != Verdict::Valid {
             let mut passes_with = None;
-            for nemesis_kill_storage in self.milder_kills(&plan, &conclusion) {
-                let milder = Plan { nemesis_kill_storage, ..Plan::clone(&plan) };
+            for nemesis_kill_storage in self.milder_kills(plan, conclusion) {
+                let milder = Plan { nemesis_kill_storage, ..Plan::clone(plan) };
                 if control(CheckedPlan::new(milder)?)?.conclusion.validity != Validity::Valid {
                     break;
                 }
                 passes_with = Some(nemesis_kill_storage);
             }
-            result.hint = self.hint(&plan, passes_with).or(result.hint);
+            result.hint = self.hint(plan, passes_with).or(result.hint);
             let rerun = |plan| Ok(control(plan)?.conclusion);
-            learn_templates(&mut result.cases, &plan, &rerun)?;
+            learn_templates(&mut result.cases, plan, &rerun)?;
         }
-        Ok((SeedResult { behaviour: behavior, ..result }, Run { plan, conclusion, record }))
-    }
-
-    /// Runs a job of its plan.
-    pub(super) fn execute(
-        &self,
-        mut job: Job<'_>,
-        executor: &Executor<'_>,
-    ) -> Result<Run<Behavior>, ExecuteError> {
-        let behavior = Behavior::watch(job.world());
-        let conclusion = executor.run(job.within(self.max_work))?.conclusion;
-        Ok(Run { plan: self.plan.clone(), conclusion, record: behavior.take() })
+        Ok((result, run))
     }
 
     /// The verdict, and what the seed has tried.

@@ -31,7 +31,6 @@ pub(super) fn result(seed: u64, operations: u64, failure: Option<&str>) -> SeedR
         succeeded_under_faults: None,
         virtual_ms: 1,
         trace_hash: seed,
-        behaviour: Behavior::default(),
         goals: Goals::default(),
     }
 }
@@ -171,25 +170,18 @@ fn report_of_failures_and(other: SeedResult) -> Verdict {
     collect([other, result(3, 50, Some("lost"))]).verdict()
 }
 
-/// Runs with random features, a few common and many rare.
-fn behaviors(seeds: Range<u64>) -> Vec<SeedResult> {
-    let mut random = glomers_node::Random::derive(5, "features");
-    let mut features = || -> Vec<u64> {
-        (0..random.below(12))
-            .map(|_| random.below(8) * random.below(8) * random.below(40))
-            .collect()
+/// Valid and failed runs, some of which reach one of a few goals.
+fn runs_with_goals(seeds: Range<u64>) -> Vec<SeedResult> {
+    let with_goal = |seed: u64| {
+        let goals = serde_json::json!({ format!("goal {}", seed % 7): seed.is_multiple_of(49) });
+        SeedResult { goals: serde_json::from_value(goals).expect("goals"), ..run(seed) }
     };
-    let with_features = |seed| {
-        let behavior =
-            serde_json::from_value(serde_json::json!(features())).expect("a list of hashes");
-        SeedResult { behaviour: behavior, ..result(seed, seed, None) }
-    };
-    seeds.map(with_features).collect()
+    seeds.map(with_goal).collect()
 }
 
 #[test]
 fn the_order_of_results_does_not_matter() {
-    let runs = behaviors(0..200);
+    let runs = runs_with_goals(0..200);
     let one = collect(runs.iter().cloned());
     let mut reversed = Results::default();
     runs.iter().rev().chain(&runs[..10]).for_each(|run| reversed.add(&mut run.clone()));
@@ -199,31 +191,8 @@ fn the_order_of_results_does_not_matter() {
 }
 
 #[test]
-fn coverage_matches_its_definition() {
-    let runs = behaviors(0..200);
-    let features = |run: &SeedResult| -> BTreeSet<u64> {
-        serde_json::from_value(serde_json::to_value(&run.behaviour).expect("a list"))
-            .expect("of hashes")
-    };
-    let all: Vec<u64> = runs.iter().flat_map(features).collect();
-    let different: BTreeSet<u64> = all.iter().copied().collect();
-    let before: BTreeSet<u64> = runs[..180].iter().flat_map(features).collect();
-    let expected = Coverage {
-        runs: 200,
-        features: different.len() as u64,
-        seen_once: different
-            .iter()
-            .filter(|one| all.iter().filter(|other| other == one).count() == 1)
-            .count() as u64,
-        new_in_last_tenth: different.difference(&before).count() as u64,
-    };
-    assert!(expected.seen_once > 5 && expected.new_in_last_tenth > 2, "{expected:?}");
-    assert_eq!(*collect(runs).coverage(), expected);
-}
-
-#[test]
 fn stripped_results_of_shards_merge_into_the_same_report() {
-    let runs = behaviors(0..200);
+    let runs = runs_with_goals(0..200);
     let whole = collect(runs.iter().cloned());
     let mut merged = Results::default();
     let (mut all, mut kept) = (0, 0);
@@ -231,15 +200,15 @@ fn stripped_results_of_shards_merge_into_the_same_report() {
     for (number, seeds) in [0..90, 60..150, 140..200, 0..90].into_iter().enumerate() {
         let mut shard = runs[seeds].to_vec();
         shard.rotate_left(number * 17);
-        all += shard.iter().map(|run| run.behaviour.len()).sum::<usize>();
+        all += shard.iter().map(|run| run.goals.len()).sum::<usize>();
         let mut results = Results::default();
         shard.iter_mut().for_each(|run| results.add(run));
-        kept += shard.iter().map(|run| run.behaviour.len()).sum::<usize>();
+        kept += shard.iter().map(|run| run.goals.len()).sum::<usize>();
         let text = serde_json::to_string(&shard).expect("results serialize");
         let read: Vec<SeedResult> = serde_json::from_str(&text).expect("it round-trips");
         read.into_iter().for_each(|mut run| merged.add(&mut run));
     }
-    assert!(kept < all, "{kept} of {all} features were kept");
+    assert!(kept < all, "{kept} of {all} goals were kept");
     assert_eq!(merged.report(), whole);
 }
 
@@ -264,21 +233,6 @@ fn a_seed_with_two_different_results_is_named() {
         results.add(&mut result);
     }
     assert_eq!(results.report().verdict(), Verdict::Invalid, "the worse result counts");
-}
-
-#[test]
-fn the_next_new_behavior_is_estimated_from_what_was_seen_once() {
-    let coverage =
-        |runs, seen_once| Coverage { runs, features: 100, seen_once, new_in_last_tenth: 1 };
-    assert_eq!(coverage(1000, 10).runs_to_next_new(), Some(100));
-    assert_eq!(coverage(10, 100).runs_to_next_new(), Some(1));
-    assert_eq!(coverage(1000, 0).runs_to_next_new(), None);
-    let advice = [coverage(1000, 10), coverage(20, 32), coverage(20, 0)].map(|it| it.to_string());
-    insta::assert_snapshot!(advice.concat(), @r"
-    New behavior appears about once in 100 seeds.
-    Runs still show new behavior; try more seeds.
-    The last seeds showed no new pattern of messages.
-    ");
 }
 
 #[test]

@@ -12,7 +12,7 @@ use crate::search::judge::Run;
 use crate::search::service::trial::Trial;
 use crate::search::sweep::backlog::{Backlog, UnfinishedSeed};
 use crate::search::sweep::seed::Seed;
-use crate::search::sweep::{Behavior, SeedResult, Verdict};
+use crate::search::sweep::{SeedResult, Verdict};
 use crate::verdict::Conclusion;
 
 /// Runs the job of a seed.
@@ -147,15 +147,12 @@ fn execute<R: Recorder>(
     seed: Seed,
     recorder: &R,
     executor: &Executor<'_>,
-) -> Result<Run<(Behavior, R::Record)>, ExecuteError> {
-    let mut behavior = Behavior::default();
+) -> Result<Run<R::Record>, ExecuteError> {
     let mut run_job = |job: Job<'_>, executor: &Executor<'_>| {
-        let run = seed.execute(job, executor)?;
-        behavior = run.record;
-        Ok(run.conclusion)
+        Ok(executor.run(job.within(seed.max_work))?.conclusion)
     };
     let (conclusion, record) = recorder.record(&seed.plan, &mut run_job, executor)?;
-    Ok(Run { plan: seed.plan, conclusion, record: (behavior, record) })
+    Ok(Run { plan: seed.plan, conclusion, record })
 }
 
 impl Recorder for NoRecorder {
