@@ -66,7 +66,7 @@ pub mod files {
     pub const FAULTS: &str = "faults.txt";
     /// The file that describes the workload, if there is one.
     pub const WORKLOAD: &str = "workload.toml";
-    /// When the failure of a shrunk run became inevitable.
+    /// When the failure of a shrunk run became inevitable. Only earlier versions wrote it.
     pub const INEVITABLE: &str = "inevitable.json";
     /// The output of `glomers replay --node`: the node's log, or its input lines.
     pub const REPLAY: &str = "replay";

@@ -119,7 +119,6 @@ fn a_failure_is_found_by_a_sweep_explained_shrunk_and_replayed() {
         "Please echo ",
         "glomers replay ",
     ]);
-    assert!(!shrink.stdout.contains("inevitable"), "{}", shrink.stdout);
     let command =
         shrink.stdout.lines().find_map(|line| Some(line.split_once("glomers replay ")?.1));
     let choices = command.expect("it prints the replay command");

@@ -108,18 +108,11 @@ fn a_signal_ends_every_search_without_a_verdict() {
         (&many, "shrink --bin ./node -- node".to_owned(), "spinning", ""),
         (&one, "shrink --jobs 1 --bin ./node -- started".to_owned(), "spinning", "stopped early"),
         (&one, "shrink --jobs 3 --bin ./node -- started".to_owned(), "spinning", "stopped early"),
-        // The file is written before the search for the moment of inevitability.
-        (
-            &one,
-            "shrink --jobs 1 --out small.txt --bin ./node -- small.txt".to_owned(),
-            "spinning",
-            "glomers replay small.txt",
-        ),
     ];
     for (sandbox, line, awaited, expected) in cases {
         for (signal, status) in [(Signal::SIGINT, 130), (Signal::SIGTERM, 143)] {
             println!("{signal} to glomers {line}");
-            for file in ["started", "seeded", "spinning", "small.txt"] {
+            for file in ["started", "seeded", "spinning"] {
                 let _ = fs::remove_file(sandbox.path().join(file));
             }
             let mut child = sandbox.command(&line).spawn().expect("the workbench starts");
@@ -134,8 +127,6 @@ fn a_signal_ends_every_search_without_a_verdict() {
             for claim in [
                 "all 1",
                 "only order",
-                "inevitable at",
-                "inevitable from",
                 "is now saved",
                 "passed",
                 "Stored ",

@@ -26,9 +26,6 @@ use crate::verdict::Failure;
 
 /// How many runs try each moment.
 pub const TRIES: u64 = 10;
-/// How many runs try each moment in a brief search, and how many runs such a search has in all.
-const BRIEF_TRIES: u64 = 3;
-const BRIEF_RUNS: u64 = 36;
 /// How many moments are tried at most.
 const MAX_POINTS: usize = 24;
 
@@ -93,41 +90,6 @@ impl Inevitability {
         })
     }
 
-    /// Like [`find`](Self::find) for a shrunk run, in at most 36 runs. Returns `None` unless it
-    /// finds a moment after the start from which every run fails.
-    ///
-    /// # Errors
-    /// As [`Executor::for_each`].
-    pub fn find_briefly(
-        executor: &Executor<'_>,
-        max_runs: u64,
-        replay: &Replay,
-        failure: &Failure,
-        journal: impl IntoIterator<Item = Record>,
-        progress: &mut dyn FnMut(),
-    ) -> Result<Option<Self>, ExecuteError> {
-        let Some(runs_left) = max_runs.min(BRIEF_RUNS).checked_sub(1) else { return Ok(None) };
-        let run_all = &mut |plans| failures(plans, executor, progress);
-        // A shrunk run needs all its faults, so the moment is not before the last one begins.
-        let starts = script::timed_lines(replay.checked().faults()).map(|(time, _)| time);
-        let last_fault = starts.max().unwrap_or_default();
-        let mut moments = moments(journal);
-        moments.drain(..moments.partition_point(|it| it.time < last_fault).saturating_sub(1));
-        let after_faults = run_all(vec![reseeded(replay.checked(), Some(last_fault), 0)])?;
-        if after_faults.iter().any(|found| failure.is_shown_by(found)) {
-            if last_fault.is_zero() {
-                return Ok(None);
-            }
-            moments.retain(|moment| moment.time <= last_fault);
-        }
-        let found = Self::bisect(BRIEF_TRIES, runs_left, replay, failure, &moments, run_all)?;
-        Ok(found.filter(|found| {
-            let after = found.turning_point().map(|(_, after)| after);
-            after.is_some_and(|it| it.time_ns >= (last_fault.as_nanos() as u64).max(1))
-                && after.is_some_and(|it| it.failed == found.tries)
-        }))
-    }
-
     /// `run_all` runs the plans for one moment, and returns their failures.
     fn search(
         max_runs: u64,
@@ -136,17 +98,7 @@ impl Inevitability {
         journal: impl IntoIterator<Item = Record>,
         run_all: &mut dyn FnMut(Vec<Plan>) -> Result<Vec<Failure>, ExecuteError>,
     ) -> Result<Option<Self>, ExecuteError> {
-        Self::bisect(TRIES, max_runs, replay, failure, &moments(journal), run_all)
-    }
-
-    fn bisect(
-        tries: u64,
-        max_runs: u64,
-        replay: &Replay,
-        failure: &Failure,
-        moments: &[Moment],
-        run_all: &mut dyn FnMut(Vec<Plan>) -> Result<Vec<Failure>, ExecuteError>,
-    ) -> Result<Option<Self>, ExecuteError> {
+        let (tries, moments) = (TRIES, moments(journal));
         let can_measure = |points: usize| points as u64 <= max_runs / tries;
         if !can_measure(1 + usize::from(!moments.is_empty())) {
             return Ok(None);

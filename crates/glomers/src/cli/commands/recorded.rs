@@ -304,7 +304,7 @@ pub(super) fn of_directory(path: &Path, run: &RunFile) -> Result<Replay, CliErro
     })
 }
 
-pub(crate) fn open_journal(directory: &Path) -> Result<Journal, CliError> {
+pub(super) fn open_journal(directory: &Path) -> Result<Journal, CliError> {
     Journal::open(directory).map_err(|error| {
         cannot_replay(directory, format!("its {} can't be read: {error}", files::JOURNAL))
     })

@@ -11,26 +11,20 @@ use glomers_workbench::diagnosis::trail::Trail;
 use glomers_workbench::executor::{ExecuteError, Executor};
 use glomers_workbench::plan::span::Span;
 use glomers_workbench::plan::{Plan, PlannedDelay};
-use glomers_workbench::run::replay::Replay;
-use glomers_workbench::search::inevitable::Inevitability;
 use glomers_workbench::search::shrink::{self, Shrinker, Shrunk, TriedRun};
-use glomers_workbench::verdict::{Failure, headline};
+use glomers_workbench::verdict::headline;
 use glomers_world::LinkDelay;
 
-use super::recorded::{
-    RecordedArguments, SHRUNK, not_reproduced, open_journal, record_with_progress, reproduce,
-};
+use super::recorded::{RecordedArguments, SHRUNK, not_reproduced, record_with_progress, reproduce};
 use crate::cli::args::store::StoreArgument;
 use crate::cli::args::{Sources, values};
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
-use crate::cli::terminal::bar::Bar;
 use crate::cli::terminal::search::RunProgress;
 use crate::cli::terminal::verdict::{Format, full, screen};
 use crate::cli::terminal::{output, verdict};
 use crate::execution::{Report, TestError};
 use crate::platform::{atomic_file, system};
-use crate::report::page::one_file;
 use crate::report::{relations, why};
 use crate::store::run_directory::{StoreError, files};
 use crate::text::shell;
@@ -46,8 +40,7 @@ pub(crate) struct ShrinkArguments {
     #[command(flatten)]
     recorded: RecordedArguments,
 
-    /// The maximum number of runs. It includes the runs that find when the failure became
-    /// inevitable.
+    /// The maximum number of runs.
     #[arg(long, value_name = "NUMBER", default_value_t = shrink::DEFAULT_MAX_RUNS)]
     max_runs: u64,
 
@@ -109,25 +102,6 @@ impl ShrinkArguments {
         if let Some(requested) = self.out {
             write_out(&requested, &choices)?;
             out = requested;
-        }
-        // A planned failure becomes inevitable with its one fault.
-        let runs_left =
-            if shrunk.replay.is_planned() { 0 } else { self.max_runs.saturating_sub(shrunk.runs) };
-        // The shrunk run may violate the same isolation level through a different anomaly.
-        let failure = smallest.failure().unwrap_or(&failure);
-        match find_inevitability(&executor, &shrunk.replay, failure, &report.directory, runs_left) {
-            Ok(Some(inevitability)) => {
-                let json =
-                    serde_json::to_string(&inevitability).expect("the result serializes to JSON");
-                write(&report.directory.join(files::INEVITABLE), &json)?;
-                // The report page was written before this was known.
-                if let Ok(page) = one_file::page(&report.directory) {
-                    write(&report.directory.join(files::REPORT), &page)?;
-                }
-                output::print(&format!("{}\n\n", inevitability.sentence()))?;
-            }
-            Ok(None) | Err(CliError::Search(ExecuteError::Canceled)) => {}
-            Err(error) => return Err(error),
         }
         output::print(&format!("{}\n{last_line}", next_steps(&out, Some(&report.directory))))?;
         executor.check()?;
@@ -212,23 +186,6 @@ pub(super) fn mark_as_shrunk(
         output::note(&format!("warning: can't link the pages of the two runs: {error}"));
     }
     Ok(())
-}
-
-/// Finds when the failure of a stored run became inevitable, if a few runs can tell.
-fn find_inevitability(
-    executor: &Executor<'_>,
-    replay: &Replay,
-    failure: &Failure,
-    directory: &Path,
-    max_runs: u64,
-) -> Result<Option<Inevitability>, CliError> {
-    let bar = Bar::new("shrink", None, "finding when the failure became inevitable, run {pos}");
-    let (found, _) = open_journal(directory)?.read(|journal| {
-        let progress = &mut || bar.advance();
-        let records = journal.records();
-        Inevitability::find_briefly(executor, max_runs, replay, failure, records, progress)
-    });
-    Ok(found?)
 }
 
 /// The page of the smallest run, and the commands that use it.

@@ -90,12 +90,6 @@ impl Bar {
         }
     }
 
-    pub(crate) fn advance(&self) {
-        if let Some(bar) = &self.0 {
-            bar.inc(1);
-        }
-    }
-
     /// Whether another bar has replaced this one.
     fn is_replaced(&self) -> bool {
         self.0.as_ref().is_some_and(ProgressBar::is_finished)
