@@ -158,9 +158,6 @@ pub struct Plan {
     /// processes, the operating system's scheduling decides which client is free, and therefore
     /// which client gets an operation and how many operations there are.
     pub seed: u64,
-    /// When the network switches to another seed; see [`crate::search::inevitable`].
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub fresh_chance: Option<Reseed>,
     /// Under virtual time, how many messages the nodes may send each other per second, besides an
     /// allowance for each client request. By default, the limit scales with the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -226,16 +223,6 @@ pub struct Load {
     pub(crate) only_victim: Option<usize>,
 }
 
-/// A new seed for the network, used after a given moment.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Reseed {
-    /// The moment, counted from when the first operation could start. Events at that moment still
-    /// use the old seed.
-    pub after: Duration,
-    /// The seed.
-    pub seed: u64,
-}
-
 impl Plan {
     /// The revision of new plans. It increases with each change that would alter a stored replay.
     pub const REVISION: u32 = revision::LATEST;
@@ -276,7 +263,6 @@ impl Plan {
             expectations: Vec::new(),
             settings: Settings::default(),
             seed,
-            fresh_chance: None,
             message_limit: None,
             cpu_limit: None,
             date: None,

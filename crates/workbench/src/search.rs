@@ -6,12 +6,10 @@
 //! - [`exhaustive`]: one run in every possible delivery order;
 //! - [`shrink`]: the smallest run that fails like a given one;
 //! - `shorter`: shorter versions of a test, in which to find its failure again;
-//! - [`inevitable`]: the moment at which a run's failure became inevitable;
 //! - [`run_experiment`]: a failed run with one change, to test its cause.
 
 pub mod exhaustive;
 pub(crate) mod experiment;
-pub mod inevitable;
 pub(crate) mod judge;
 pub(crate) mod service;
 pub(crate) mod shorter;

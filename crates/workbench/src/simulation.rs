@@ -43,7 +43,6 @@ use crate::plan::Plan;
 use crate::run::cluster::Hosting;
 use crate::run::replay::Replay;
 use crate::run::{CheckedPlan, PlanError, registry};
-use crate::search::inevitable::Inevitability;
 use crate::search::judge::Policy;
 use crate::search::shrink::{self, Shrinker, Shrunk};
 use crate::search::sweep::campaign::Campaign;
@@ -176,25 +175,6 @@ impl Simulation {
         let shrinker = Shrinker::new(first, &outcome.replay, &failure, shrink::DEFAULT_MAX_RUNS)
             .unwrap_or_else(|error| panic!("seed {}: {error}", outcome.seed));
         Some(or_panic(shrinker.run(&executor, &mut |_| {})).0)
-    }
-
-    /// Runs the test, and if it is invalid, finds the moment after which the failure was
-    /// inevitable. `None` if it is not invalid. Use a [shrunk](Self::shrink) run: in a longer one,
-    /// more can go wrong after that moment.
-    ///
-    /// # Panics
-    /// As [`Simulation::run`].
-    #[track_caller]
-    pub fn when_inevitable<S: 'static>(
-        &self,
-        start: impl Fn(Node) -> Router<S> + Clone + 'static,
-    ) -> Option<Inevitability> {
-        let outcome = self.run(start.clone());
-        let failure = outcome.failure?;
-        let (nodes, replay, journal) =
-            (in_process(start), &outcome.replay, records(&outcome.journal));
-        let executor = Executor::new(&nodes, self.mode);
-        or_panic(Inevitability::find(&executor, u64::MAX, replay, &failure, journal, &mut || {}))
     }
 
     /// Runs the test once for each seed, as the iterator is advanced. Valid runs keep no journal;

@@ -181,15 +181,6 @@ impl Network {
         }
     }
 
-    /// Reseeds all future random choices. Messages in flight keep their arrival times.
-    pub(crate) fn reseed(&mut self, seed: u64) {
-        self.options.seed = seed;
-        self.latency_random = Random::derive(seed, "network");
-        self.scheduling_random = Random::derive(seed, "scheduling");
-        self.client_random = Random::derive(seed, "connections of clients");
-        self.rules.reseed(seed);
-    }
-
     pub(crate) fn exempt_from_faults(&mut self, message: u64) {
         self.rules.exempt(message);
     }

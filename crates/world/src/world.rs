@@ -174,12 +174,6 @@ impl World {
         Random::derive(self.options.seed, stream_name)
     }
 
-    /// Reseeds the network's random delays, losses and the like. The hosts' random streams are
-    /// unaffected.
-    pub fn reseed_network(&mut self, seed: u64) {
-        self.network.reseed(seed);
-    }
-
     /// From now on, a long-tailed latency has no late messages.
     pub fn end_long_tail(&mut self) {
         self.network.end_long_tail();

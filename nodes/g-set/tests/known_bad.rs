@@ -5,8 +5,6 @@ use std::time::Duration;
 use crdt::Replica;
 use g_set::{Add, AddOk, Elements, GSetServer, Read, ReadOk};
 use glomers_node::{Node, RawValue, Router, RpcError};
-use glomers_workbench::search::inevitable::TRIES;
-use glomers_workbench::search::shrink::Shrunk;
 use glomers_workbench::{Outcome, Simulation, Validity};
 
 use crate::caught::assert_caught;
@@ -111,17 +109,6 @@ fn a_failure_is_shrunk_to_what_it_needs() {
         simulation().nemesis(&faults, Duration::from_secs(2)).setting("nemesis-kill-nodes", "all");
     let killed = shrunk(&killed, Bug::KeepsAllInMemory);
     assert_eq!((killed.after.nodes, killed.after.operations, killed.after.faults), (1, 1, 1));
-
-    let when_inevitable = |shrunk: &Shrunk, bug| {
-        let replay = Simulation::replay(&shrunk.replay.to_string());
-        replay.when_inevitable(move |node| Buggy::router(node, bug)).expect("the run is invalid")
-    };
-    let found = when_inevitable(&killed, Bug::KeepsAllInMemory);
-    let (before, after) = found.turning_point().expect("without the kill nothing is lost");
-    assert!(after.event.as_deref().is_some_and(|event| event.contains("is killed")), "{found}");
-    assert_eq!((before.failed, after.failed), (0, TRIES), "{found}");
-    // This one fails whatever the network's random choices are.
-    assert_eq!(when_inevitable(&dropped, Bug::DropsSome).turning_point(), None);
 }
 
 #[test]

@@ -72,8 +72,6 @@ pub struct Runner<'a> {
     order: Option<DeliveryOrder>,
     /// When the first operation could start.
     origin: Time,
-    /// When to reseed the network, and with which seed, if that is still pending.
-    reseeding: Option<(Time, u64)>,
     /// The index of the next operation.
     next_index: u64,
     /// A buffer for encoding an operation.
@@ -142,7 +140,6 @@ impl<'a> Runner<'a> {
             max_work: None,
             stop_at: None,
             origin: Time::ZERO,
-            reseeding: None,
             next_index: 0,
             record: Vec::new(),
             hash_before_recovery: 0,
@@ -391,19 +388,6 @@ impl<'a> Runner<'a> {
         until = until.min(self.failing_at.unwrap_or(Time::MAX));
         if self.cancel.is_some() && self.is_in_real_time() {
             until = until.min(self.world.now() + CANCEL_INTERVAL);
-        }
-        if let Some((at, seed)) = self.reseeding {
-            if self.world.now() >= at {
-                self.world.reseed_network(seed);
-                // Explicit delays would reproduce the old run with any seed.
-                if self.plan.delays.is_some() {
-                    self.world
-                        .set_delivery_order(self.plan.schedule.order(seed, self.plan.latency));
-                }
-                self.reseeding = None;
-            } else {
-                until = until.min(at);
-            }
         }
         if let Some(test) = &mut self.test {
             test.await_restart(&mut self.world, |world| self.cluster.is_restarting(world));

@@ -4,7 +4,6 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use glomers_node::{ErrorCode, Node, NodeId, Router, RpcError, messages};
-use glomers_workbench::Simulation;
 use glomers_workbench::diagnosis::EvidenceKind;
 
 use super::{explained, plan, run_plan};
@@ -119,14 +118,4 @@ const LATE_REPLY: &str = "at 0s client 0 txn [[:append 1 5]]\n\
 fn an_append_that_is_retried_after_a_timeout() {
     let outcome = run_plan(&plan("txn-list-append"), LATE_REPLY, Retrying::router);
     insta::assert_snapshot!(explained(&outcome, EvidenceKind::RetriedWrite));
-}
-
-#[test]
-fn a_failure_by_a_late_reply_is_inevitable_only_once_that_is_sent() {
-    let json = serde_json::to_string(&plan("txn-list-append")).expect("a plan is JSON");
-    let replay = Simulation::replay(&format!("plan {json}\n{LATE_REPLY}"));
-    let found = replay.when_inevitable(Retrying::router).expect("the run fails");
-    let (before, after) = found.turning_point().expect("with other delays the run is valid");
-    assert_eq!((before.failed, after.failed), (0, 10));
-    assert!(after.event().contains("lin-kv sends cas_ok to n0"), "{found}");
 }

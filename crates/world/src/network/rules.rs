@@ -161,13 +161,6 @@ impl Rules {
         id
     }
 
-    /// Gives each rule a new stream.
-    pub(crate) fn reseed(&mut self, seed: u64) {
-        for Installed { id, rule, random } in &mut self.installed {
-            *random = Random::derive(seed, &format!("rule/{}/again/{}", rule.name(), id.0));
-        }
-    }
-
     pub(crate) fn remove(&mut self, id: RuleId) -> bool {
         let count_before = self.installed.len();
         self.installed.retain(|installed| installed.id != id);

@@ -1,13 +1,14 @@
-//! The part of the run page that shows when the failure of a shrunk run became inevitable.
+//! The part of the run page that shows when the failure of a shrunk run became inevitable. Only
+//! the runs of earlier versions have that file.
 
 use std::path::Path;
 
 use glomers_check::internal::CompactSort;
-use glomers_workbench::search::inevitable::{Inevitability, Point};
+use serde::Deserialize;
 
 use crate::store::run_directory::{files, reading};
 
-/// The file is untrusted. Those that we write are far smaller.
+/// The file is untrusted. Those that Glomers wrote are far smaller.
 const MAX_BYTES: u64 = 1 << 20;
 /// How many lines the page shows.
 const MAX_LINES: usize = 200;
@@ -37,10 +38,10 @@ impl InevitabilityView {
     pub(super) fn read(directory: &Path, nodes: Option<&[String]>) -> Option<Self> {
         let text = reading::read_text(&directory.join(files::INEVITABLE), MAX_BYTES).ok()?;
         let found: Inevitability = serde_json::from_str(&text).ok()?;
-        let tries = found.tries().max(1);
-        let turning_point = found.turning_point().map(|(_, after)| after);
+        let tries = found.tries.max(1);
+        let turning_point = found.turning_point();
         let moment = |time_ns: u64, failed: Option<u64>, event: &str| Moment {
-            time: format!("{:.6} s", time_ns as f64 / 1e9),
+            time: seconds(time_ns),
             link: nodes.map(|_| format!("#t{time_ns}")),
             failed: failed.map(|failed| failed.min(tries)),
             event: event.to_owned(),
@@ -51,10 +52,10 @@ impl InevitabilityView {
             ..moment(point.time_ns, Some(point.failed), point.event())
         };
         let faults = found
-            .faults()
+            .faults
             .iter()
             .map(|fault| (fault.time_ns, moment(fault.time_ns, None, &fault.statement)));
-        let mut points = found.points().iter().map(|point| (point.time_ns, tried(point)));
+        let mut points = found.points.iter().map(|point| (point.time_ns, tried(point)));
         // The beginning comes first, and a fault comes before a moment with the same time.
         let mut moments: Vec<(u64, Moment)> =
             points.next().into_iter().chain(faults).chain(points).collect();
@@ -65,4 +66,65 @@ impl InevitabilityView {
             moments: moments.into_iter().take(MAX_LINES).map(|(_, moment)| moment).collect(),
         })
     }
+}
+
+/// `inevitable.json`: the probability of the failure after each of several moments.
+#[derive(Deserialize)]
+struct Inevitability {
+    /// How many runs tried each moment.
+    tries: u64,
+    points: Vec<Point>,
+    #[serde(default)]
+    faults: Vec<Fault>,
+}
+
+/// How many runs still failed after following the failed run up to a moment.
+#[derive(PartialEq, Deserialize)]
+struct Point {
+    time_ns: u64,
+    /// `None` for the first point, which precedes all events.
+    event: Option<String>,
+    failed: u64,
+}
+
+/// A fault of the failed run, as a statement of a script.
+#[derive(Deserialize)]
+struct Fault {
+    time_ns: u64,
+    statement: String,
+}
+
+impl Inevitability {
+    /// The first point at which the share of failures rose most. `None` if it never rose: then the
+    /// operations alone cause the failure.
+    fn turning_point(&self) -> Option<&Point> {
+        let rise = |pair: &&[Point]| pair[1].failed.saturating_sub(pair[0].failed);
+        let steepest = self.points.windows(2).rev().max_by_key(rise)?;
+        (rise(&steepest) > 0).then(|| &steepest[1])
+    }
+
+    fn sentence(&self) -> String {
+        match self.turning_point() {
+            None => format!(
+                "The failure is inevitable from the start: without faults and with new delays, {} \
+                 of {} runs fail.",
+                self.points.first().map_or(0, |point| point.failed),
+                self.tries
+            ),
+            Some(point) => {
+                let time = seconds(point.time_ns);
+                format!("The failure became inevitable at {time}: {}.", point.event())
+            }
+        }
+    }
+}
+
+impl Point {
+    fn event(&self) -> &str {
+        self.event.as_deref().unwrap_or("before the first message")
+    }
+}
+
+fn seconds(time_ns: u64) -> String {
+    format!("{:.6} s", time_ns as f64 / 1e9)
 }

@@ -1,7 +1,6 @@
 //! The phases of a run before its first operation.
 
 use std::ops::Range;
-use std::time::Duration;
 
 use glomers_node::Time;
 use glomers_world::internal::neighbors::Neighbors;
@@ -74,11 +73,6 @@ impl Runner<'_> {
         if let Some(order) = self.order.take() {
             self.world.set_delivery_order(order);
         }
-        let just_after = Duration::from_nanos(1);
-        self.reseeding = self
-            .plan
-            .fresh_chance
-            .map(|chance| (self.origin + chance.after + just_after, chance.seed));
         self.observer.event(&Event::Ready { after: self.origin });
         self.test = TestHost::watch(self.plan, self.obstacles.take(), &mut self.world);
         let decoder = std::mem::take(&mut self.startup_decoder).take();
