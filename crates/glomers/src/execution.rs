@@ -140,6 +140,8 @@ pub(crate) struct Hooks<'a> {
     pub(crate) call_log: Option<&'a CallLog>,
     /// Ends the run as interrupted.
     pub(crate) cancel: Option<&'a Cancel>,
+    /// Why the run is unknown if it passes.
+    pub(crate) doubt: Option<&'a str>,
 }
 
 /// Displays a run while it is in progress.
@@ -281,6 +283,11 @@ fn run_in(
             // After a signal, the run is stored with its failures still open.
             Err(_) => {}
         }
+    }
+    if let Some(doubt) = hooks.doubt
+        && conclusion.validity == Validity::Valid
+    {
+        conclusion.add_doubt(plan, doubt.to_owned());
     }
     let concluded = Concluded { conclusion, real_time, leftovers };
     write_results(request, directory, file, concluded, history, log)
@@ -440,7 +447,7 @@ fn run_nodes(
     request: &Request<'_>,
     directory: &RunDirectory,
     recorder: &mut Recorder<'_>,
-    Hooks { call_log, cancel }: Hooks<'_>,
+    Hooks { call_log, cancel, .. }: Hooks<'_>,
 ) -> Result<(Ended, HistoryFollower, Vec<PathBuf>), RunError> {
     let plan = request.plan;
     let journal = Journal::to_file(&directory.file(files::JOURNAL))?;

@@ -34,8 +34,8 @@ fn write_at(sandbox: &Sandbox, name: &str, text: &str, seconds: u64) {
 }
 
 /// The log of a passing test in `ci`.
-fn output(sandbox: &Sandbox, options: &str) -> String {
-    glomers_in(sandbox, "ci", &format!("{TEST} {options}")).expect_code(0);
+fn output(sandbox: &Sandbox) -> String {
+    glomers_in(sandbox, "ci", TEST).expect_code(0);
     let log = sandbox.path().join("ci/store/latest/node-logs/test.log");
     fs::read_to_string(log).expect("it is stored")
 }
@@ -45,11 +45,10 @@ fn the_times_of_files_do_not_depend_on_the_checkout() {
     let script = "stat -c '%x %y %z' page - <page; date -r page; chmod +x page; stat -c %y page";
     let Some(sandbox) = project(script) else { return };
     write_at(&sandbox, "page", "", 0);
-    let first = output(&sandbox, "");
+    let first = output(&sandbox);
     assert_eq!(first.matches("2025").count(), 8, "{first}");
     write_at(&sandbox, "page", "", 1000);
-    assert_eq!(output(&sandbox, ""), first);
-    assert!(output(&sandbox, "--revision 6").contains("2017"));
+    assert_eq!(output(&sandbox), first);
 }
 
 #[test]
@@ -59,7 +58,7 @@ fn make_rebuilds_only_a_target_that_is_out_of_date() {
     write_at(&sandbox, "target", "as built\n", 1);
     for (seconds, expected) in [(0, "as built"), (2, "rebuilt")] {
         write_at(&sandbox, "source", "rebuilt\n", seconds);
-        assert!(output(&sandbox, "").contains(expected), "{expected}");
+        assert!(output(&sandbox).contains(expected), "{expected}");
     }
 }
 
@@ -73,7 +72,7 @@ fn bytecode_is_used_until_its_source_is_edited() {
     // Python itself notices only another time or length.
     for (seconds, expected) in [(0, "cached"), (1, "edited")] {
         write_at(&sandbox, "module.py", "print('edited')", seconds);
-        assert!(output(&sandbox, "").contains(expected), "{expected}");
+        assert!(output(&sandbox).contains(expected), "{expected}");
     }
 }
 

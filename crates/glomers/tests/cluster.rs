@@ -360,14 +360,11 @@ fn a_partition_holds_the_connections_of_nodes_that_opt_in() {
 #[test]
 fn most_random_resets_lose_a_reply() {
     let Some(sandbox) = project() else { return };
-    let lost = |options: &str| {
-        let resets = "--nemesis reset --nemesis-reset-nodes all --nemesis-interval 0.1";
-        test(&sandbox, SET, &format!("{resets} --time-limit 8 {options}"));
-        let stats = &json(&sandbox, "results.json")["stats"];
-        stats["count"].as_u64().zip(stats["ok-count"].as_u64()).map(|(all, ok)| all - ok)
-    };
-    assert!(lost("") >= Some(12));
-    assert!(lost("--revision 3") < Some(6), "stored plans reset at random times");
+    let resets = "--nemesis reset --nemesis-reset-nodes all --nemesis-interval 0.1";
+    test(&sandbox, SET, &format!("{resets} --time-limit 8"));
+    let stats = &json(&sandbox, "results.json")["stats"];
+    let lost = stats["count"].as_u64().zip(stats["ok-count"].as_u64()).map(|(all, ok)| all - ok);
+    assert!(lost >= Some(12));
 }
 
 #[test]

@@ -21,6 +21,9 @@ use crate::net::{
 use crate::outcome::{Counters, Notice, Output, StuckThread};
 use crate::program::Program;
 
+/// How far each read advances a fine clock, as under the supervisor.
+const TICK_NS: u32 = 1;
+
 #[link(wasm_import_module = "glomers_programs")]
 unsafe extern "C" {
     /// Loads a program. `text` holds its variables as `NAME=value`, its directory (which begins
@@ -114,10 +117,9 @@ impl Tree {
         let text = parts.join("\0");
         let (seed, unix_start_ns) = (program.seed.cast_signed(), program.unix_time_ns as f64);
         let polls = u32::try_from(program.polls_after_timeout).unwrap_or(u32::MAX);
-        let tick_ns = u32::from(program.is_refined);
         // SAFETY: the text is read during the call only.
         let number =
-            unsafe { start(text.as_ptr(), text.len(), seed, unix_start_ns, polls, tick_ns) };
+            unsafe { start(text.as_ptr(), text.len(), seed, unix_start_ns, polls, TICK_NS) };
         if number < 0 {
             return Err(StartError::NotHosted { path: program.path.clone() });
         }

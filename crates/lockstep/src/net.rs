@@ -55,7 +55,6 @@ pub struct Network {
     pub(crate) forwards_localhost: bool,
     /// The TCP ports of `localhost` that it forwards in any case.
     pub(crate) published_ports: Vec<u16>,
-    pub(crate) asks_name_server: bool,
 }
 
 impl Network {
@@ -69,7 +68,6 @@ impl Network {
             is_container: false,
             forwards_localhost: false,
             published_ports: Vec::new(),
-            asks_name_server: false,
         }
     }
 

@@ -45,8 +45,6 @@ pub struct Program {
     pub(crate) logs_calls: bool,
     pub(crate) exec_filter: Option<ExecFilter>,
     pub(crate) has_random_nudges: bool,
-    /// See [`refined`](crate::internal::refined).
-    pub(crate) is_refined: bool,
     pub(crate) features: Features,
 }
 
@@ -82,7 +80,6 @@ impl Program {
             logs_calls: false,
             exec_filter: None,
             has_random_nudges: false,
-            is_refined: false,
             features: Features::default(),
         }
     }

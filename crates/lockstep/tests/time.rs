@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use glomers_lockstep::internal::host::Features;
 use glomers_lockstep::{Notice, Output, Process};
 
 use crate::requirements::skip;
@@ -10,7 +9,8 @@ use crate::support::{
     SECOND_NS, behavior, go_program, race, run, run_with, static_behavior, within_limit,
 };
 
-const SLEEPS: &str = "sleep 5.000000000\nusleep 5.001500000\nabsolute 7.001500000\n";
+/// Each read of the clock adds a nanosecond.
+const SLEEPS: &str = "sleep 5.000000000\nusleep 5.001500001\nabsolute 7.001500004\n";
 
 #[test]
 fn sleeps_are_exact() {
@@ -88,24 +88,24 @@ fn the_time_stamp_counter_follows_virtual_time() {
     if !can_trap_counter() {
         return;
     }
-    within_limit(|| assert_eq!(run(&behavior("counter")).stdout, "1000000000\n"));
+    within_limit(|| {
+        let ticks: u64 = run(&behavior("counter")).stdout.trim().parse().unwrap();
+        // The reads before the sleep, such as the loader's, have put the counter slightly ahead.
+        assert!(ticks.abs_diff(1_000_000_000) < 10_000, "{ticks}");
+    });
 }
 
 #[test]
-fn a_ticking_counter_advances_by_small_seeded_steps() {
+fn the_counter_advances_by_small_seeded_steps() {
     if !can_trap_counter() {
         return;
     }
     within_limit(|| {
-        let ticking = Features { has_ticking_counter: true, ..Features::default() };
-        let output = |seed| run(&ticking.apply_to(behavior("counter-steps").seed(seed))).stdout;
+        let output = |seed| run(&behavior("counter-steps").seed(seed)).stdout;
         let steps: BTreeSet<u64> = output(1).lines().map(|line| line.parse().unwrap()).collect();
         assert!(steps.len() > 32 && steps.iter().all(|it| (1..=64).contains(it)), "{steps:?}");
         assert_eq!(output(1), output(1));
         assert_ne!(output(1), output(2));
-        // A loop that only waits for the counter still gets its pauses.
-        let spin = run(&ticking.apply_to(behavior("spin-on-counter")));
-        assert_eq!(spin.end_ns, run(&behavior("spin-on-counter")).end_ns);
     });
 }
 
@@ -272,8 +272,7 @@ fn a_program_that_waits_until_the_clock_is_past_its_deadline_does_not_spin() {
 #[test]
 fn a_program_that_keeps_polling_after_a_timeout_gets_ever_more_time() {
     within_limit(|| {
-        let growing = Features { has_growing_overtime: true, ..Features::default() };
-        let busy = run(&growing.apply_to(behavior("busy-after-timeout")));
+        let busy = run(&behavior("busy-after-timeout"));
         assert_eq!(busy.stdout, "2.00\n3.00\n");
         // At 1 µs each, there would be two million.
         assert!(busy.counters.wakeups < 5_000, "{:?}", busy.counters);

@@ -66,11 +66,6 @@ pub use crate::verdict::failure::failed_test;
 pub use crate::verdict::results::{Entry, render};
 pub use crate::workloads::test_program::{CONTAINER_ADVICE, checker_with_rulings};
 
-/// Whether the plan is from a version that did not yet follow a challenge's run with a search.
-pub fn predates_challenge_searches(plan: &crate::plan::Plan) -> bool {
-    !plan.has(crate::plan::Behavior::CHALLENGE_SEARCHES)
-}
-
 /// The timeline of a run.
 pub mod rows {
     pub use crate::trace::rows::{

@@ -9,15 +9,16 @@
 //! Each module uses only the modules above it.
 //!
 //! 1. [`plan`]: the options of a run, as data.
-//! 2. [`workloads`]: the operations that clients invoke, and the messages that they send.
-//! 3. [`run`]: validates a plan, and runs it with its nodes, clients and faults.
-//! 4. [`trace`]: the typed reader of a run's journal.
-//! 5. [`diagnosis`]: explains a finding from the trace.
-//! 6. [`verdict`]: judges a run by its operations and messages.
-//! 7. [`executor`]: runs many plans under virtual time, and returns their results in order.
-//! 8. [`search`]: sweeps, shrinking and the other searches that use the executor.
-//! 9. [`regressions`]: keeps failed runs as regression tests.
-//! 10. [`simulation`]: the API for a node's own tests.
+//! 2. [`stored`]: reads the plans of earlier versions.
+//! 3. [`workloads`]: the operations that clients invoke, and the messages that they send.
+//! 4. [`run`]: validates a plan, and runs it with its nodes, clients and faults.
+//! 5. [`trace`]: the typed reader of a run's journal.
+//! 6. [`diagnosis`]: explains a finding from the trace.
+//! 7. [`verdict`]: judges a run by its operations and messages.
+//! 8. [`executor`]: runs many plans under virtual time, and returns their results in order.
+//! 9. [`search`]: sweeps, shrinking and the other searches that use the executor.
+//! 10. [`regressions`]: keeps failed runs as regression tests.
+//! 11. [`simulation`]: the API for a node's own tests.
 //!
 //! This crate knows nothing about terminals, web pages or run directories.
 
@@ -30,6 +31,7 @@ pub mod run;
 pub mod search;
 mod similarity;
 pub mod simulation;
+pub mod stored;
 mod text;
 pub mod trace;
 pub mod verdict;

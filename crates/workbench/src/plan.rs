@@ -22,7 +22,6 @@ pub(crate) mod hosts;
 mod operations;
 pub(crate) mod project;
 pub(crate) mod redundancy;
-mod revision;
 mod schedule;
 pub(crate) mod service;
 pub mod settings;
@@ -38,7 +37,7 @@ use glomers_check::AvailabilityGoal;
 use glomers_node::sans_io::CrashLoss;
 use glomers_protocol::NodeId;
 use glomers_world::{
-    ClockKind, DeliveryOrder, Latency, Limits, LinkOrder, MachineModel, Startup, WorldOptions,
+    ClockKind, DeliveryOrder, Latency, Limits, LinkOrder, MachineModel, WorldOptions,
 };
 use serde::{Deserialize, Serialize};
 
@@ -51,7 +50,6 @@ pub use self::hosts::HostKind;
 pub(crate) use self::hosts::{Kind, OperatorCommand, PlannedHost};
 pub use self::operations::PlannedOperation;
 use self::redundancy::Redundancy;
-pub(crate) use self::revision::Behavior;
 pub use self::schedule::{PlannedDelay, Schedule};
 use self::settings::Settings;
 use self::test::TestPlan;
@@ -62,6 +60,10 @@ pub use self::workload_file::WorkloadFile;
 const JSON_INTERVAL: u64 = 8;
 
 /// Everything that determines a simulation: equal plans, seed included, give byte-identical runs.
+///
+/// There are two exceptions. In real time, a plan does not determine the interleaving. Under
+/// virtual time, CPU time can end a run or a challenge's search, and a run that it changes in any
+/// other way has a warning.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Plan {
     /// The workload's name, one of [`crate::workloads::names`] or that of the file.
@@ -172,8 +174,8 @@ pub struct Plan {
     /// How the load differs from Maelstrom's. Only sweeps change it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub load: Load,
-    /// The revision of the simulation's rules; see [`Plan::REVISION`]. A stored plan keeps its
-    /// revision, so that it replays exactly.
+    /// The [revision](Plan::REVISION) under which the plan was recorded. It is only a label: every
+    /// plan runs under the current rules.
     #[serde(default, skip_serializing_if = "is_default")]
     pub revision: u32,
 }
@@ -224,8 +226,9 @@ pub struct Load {
 }
 
 impl Plan {
-    /// The revision of new plans. It increases with each change that would alter a stored replay.
-    pub const REVISION: u32 = revision::LATEST;
+    /// The revision of the simulation's rules. It increases with each change that would alter a
+    /// stored replay.
+    pub const REVISION: u32 = 8;
 
     /// The default plan of `glomers test -w <workload>`: five nodes with one client each, and five
     /// operations per second for a minute.
@@ -274,16 +277,10 @@ impl Plan {
     /// The options of the world that runs this plan.
     pub fn world_options(&self, clock: ClockKind) -> WorldOptions {
         let defaults = Limits::default();
-        let startup = match self.has(Behavior::STAGGERED_STARTS) {
-            true => Startup::Staggered,
-            false => Startup::Simultaneous,
-        };
-        let default_message_limit =
-            defaults.messages_per_s.filter(|_| !self.has(Behavior::SCALED_MESSAGE_LIMIT));
         WorldOptions {
-            startup,
+            staggers_starts: true,
             limits: Limits {
-                messages_per_s: self.message_limit.or(default_message_limit),
+                messages_per_s: self.message_limit,
                 cpu_time: self.cpu_limit.unwrap_or(defaults.cpu_time),
                 ..defaults
             },
@@ -297,20 +294,7 @@ impl Plan {
 
     /// The machine on which each program runs under virtual time.
     pub fn machine_model(&self) -> MachineModel {
-        match &self.cluster {
-            _ if !self.has(Behavior::PRIVATE_MACHINES) => MachineModel::Shared,
-            Some(file) => file.machine_model(),
-            None => MachineModel::Private,
-        }
-    }
-
-    /// Whether the plan was recorded before the last corrections to how programs run under virtual
-    /// time. They apply to all revisions, so a replay of such a plan may take another course.
-    pub fn predates_corrections(&self) -> bool {
-        let cuts_power =
-            matches!(self.nemesis_kill_storage, KillStorage::UnsyncedLost | KillStorage::Torn);
-        !self.has(Behavior::CORRECTED_VIRTUAL_TIME)
-            || cuts_power && !self.has(Behavior::CORRECTED_POWER_FAILURES)
+        self.cluster.as_ref().map_or(MachineModel::Private, ClusterFile::machine_model)
     }
 
     /// How the delays of messages between nodes are chosen, from the first operation on.
@@ -335,9 +319,7 @@ impl Plan {
 
     /// Whether any fault is to be injected.
     pub fn has_faults(&self) -> bool {
-        !self.nemesis.is_empty()
-            || self.nemesis_script.is_some()
-            || self.test_rules.earlier.is_batch
+        !self.nemesis.is_empty() || self.nemesis_script.is_some()
     }
 
     /// Whether a host has the key `state`.

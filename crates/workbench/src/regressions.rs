@@ -101,7 +101,8 @@ impl Regression {
     pub fn run(&self, executor: &Executor<'_>) -> Result<RegressionResult, ExecuteError> {
         let fault = KeptFault::of(&self.replay);
         let plan = fault.as_ref().map_or(self.replay.plan(), KeptFault::plan);
-        if !(plan.has_cases() && plan.test_rules.is_lenient) {
+        // The constant keeps the probe out of the playground's download.
+        if !(glomers_world::HAS_SUPERVISOR && plan.test_rules.is_lenient) {
             return self.replay_and_search(executor);
         }
         let profile = match TestProfile::learn(plan, executor) {

@@ -81,14 +81,12 @@ fn the_limit_grows_with_the_rate() {
 }
 
 #[test]
-fn a_plan_can_raise_the_limit_and_an_old_plan_keeps_its_own() {
+fn a_plan_can_raise_the_limit() {
     let stopped = run(&simulation(2, 1).rate_hz(1.0), u32::MAX);
     assert!(stopped.failure.is_some());
     let replay = stopped.replay.to_string();
     let revision = format!(r#","revision":{}"#, stopped.replay.plan().revision);
     assert!(replay.contains(&revision), "{replay}");
-    for replacement in [&format!(r#","message_limit":200000{revision}"#), ""] {
-        let simulation = Simulation::replay(&replay.replace(&revision, replacement));
-        run(&simulation, u32::MAX).assert_valid();
-    }
+    let raised = replay.replace(&revision, &format!(r#","message_limit":200000{revision}"#));
+    run(&Simulation::replay(&raised), u32::MAX).assert_valid();
 }

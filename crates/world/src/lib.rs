@@ -130,8 +130,8 @@ pub use model_limit::{Deviation, ModelLimit};
 pub use network::{
     ConnectionStatistics, DelayBounds, DeliveryOrder, DropReason, Duplication, Flakiness, Hold,
     Latency, LatencyDistribution, LinkDelay, LinkOrder, Links, Loss, MessageCounts,
-    NetworkStatistics, Packet, Partition, Reordering, Rule, RuleId, Scheduler, Slowness, Startup,
-    Verdict, Waiting,
+    NetworkStatistics, Packet, Partition, Reordering, Rule, RuleId, Scheduler, Slowness, Verdict,
+    Waiting,
 };
 pub use node_files::{VirtualLog, open_node_log};
 pub use note::{Note, NoteKind};

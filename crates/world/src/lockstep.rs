@@ -2,7 +2,6 @@
 
 use std::ffi::OsString;
 use std::net::Ipv4Addr;
-use std::path::{self, Path, PathBuf};
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 use std::{env, io, mem};
@@ -11,7 +10,6 @@ use glomers_lockstep::internal::exec_filter::ExecFilter;
 use glomers_lockstep::internal::folders::{Checkout, Folders};
 use glomers_lockstep::internal::host::Features;
 use glomers_lockstep::internal::neighbors::Neighbors;
-use glomers_lockstep::internal::refined;
 use glomers_lockstep::internal::stalls::Stalling;
 use glomers_lockstep::net::Network;
 use glomers_lockstep::{Activity, Impact, Notice, Output, Process, Program, StartError, StepError};
@@ -99,11 +97,6 @@ pub(crate) enum Purpose {
 /// What the programs of a run have in common.
 #[derive(Debug, Clone, Default)]
 pub struct Surroundings {
-    /// Whether they are [`refined`], and their output is masked. An older recording would
-    /// take another course.
-    pub is_refined: bool,
-    /// Their further behavior that an older recording lacks. Only a test exposes its loopback.
-    pub features: Features,
     /// `None` if later runs are meant to see the files that they change.
     pub neighbors: Option<Neighbors>,
     /// The credentials in their environment.
@@ -156,15 +149,12 @@ pub(crate) fn start_in_lockstep(
         seed, node_seed, kill_loss, starts_at, clock_offset_ns, limits, interrupt, ..
     } = *launch;
     let Prepared { program: path, log, assertions } = prepare(node, spec, limits)?;
-    let Surroundings {
-        is_refined, features, neighbors, secrets, aliases, checkout, call_log, ..
-    } = launch.surroundings.clone();
-    let is_private = launch.machine.is_private();
-    // Without the shim's processes, a program gets other ids and random numbers, so the shared
-    // machine keeps them. A host's own variables may select another interpreter.
+    let Surroundings { neighbors, secrets, aliases, checkout, call_log, .. } =
+        launch.surroundings.clone();
+    // A host's own variables may select another interpreter.
     let interpreter = env::var_os("PATH")
-        .filter(|_| is_private && variables.is_empty())
-        .and_then(|search| interpreter_behind_shim(&path, &search, is_refined));
+        .filter(|_| variables.is_empty())
+        .and_then(|search| interpreter_behind_shim(&path, &search));
     let defaults = match interpreter {
         Some(interpreter) => Program::new(interpreter).argument(&path),
         None => Program::new(&path),
@@ -174,7 +164,8 @@ pub(crate) fn start_in_lockstep(
         Some(offset_ns) => (date_ns, offset_ns + starts_at.as_ns()),
         None => (date_ns + starts_at.as_ns(), 0),
     };
-    let (data_directory, assertion_file) = own_paths(&spec.directory, launch.machine);
+    let data_directory = machine::visible_directory(&spec.directory);
+    let assertion_file = data_directory.join(ASSERTION_FILE);
     let keeps_synced = is_power_failure(kill_loss);
     let mut program = machine::configure(
         defaults,
@@ -196,7 +187,7 @@ pub(crate) fn start_in_lockstep(
     for (name, value) in DEFAULTS {
         program = program.variable(name, value);
     }
-    if is_private && launch.purpose == Purpose::Node && env::var_os("GOMAXPROCS").is_none() {
+    if launch.purpose == Purpose::Node && env::var_os("GOMAXPROCS").is_none() {
         // No goroutine could overtake one that stalls on the only processor.
         let has_threads =
             launch.stalling == Stalling::Anywhere || seed.is_multiple_of(STARTS_PER_THREADED_GO);
@@ -209,7 +200,7 @@ pub(crate) fn start_in_lockstep(
         let is_among = |names: &[&str]| names.iter().any(|known| name == known);
         match launch.purpose {
             Purpose::Machine | Purpose::Test => is_among(&INHERITED_BY_MACHINES),
-            _ if name == NODE_CERTIFICATES || is_among(&TEMPORARY_DIRECTORIES) => !is_private,
+            _ if name == NODE_CERTIFICATES || is_among(&TEMPORARY_DIRECTORIES) => false,
             Purpose::Node | Purpose::Client => !is_among(&LEFT_OUT),
         }
     };
@@ -233,10 +224,8 @@ pub(crate) fn start_in_lockstep(
     // A node that runs for seconds is usually stuck, but a server may be generating a key.
     let allows_long_computations = launch.purpose != Purpose::Node;
     // The application under test may run inside the test, and be called through a loopback port.
-    let exposes_loopback = features.exposes_loopback && launch.purpose == Purpose::Test;
-    let features = Features { allows_long_computations, exposes_loopback, ..features };
-    let program = features.apply_to(program);
-    let program = if is_refined { refined(program) } else { program };
+    let exposes_loopback = launch.purpose == Purpose::Test;
+    let program = Features { allows_long_computations, exposes_loopback }.apply_to(program);
     let program =
         program.call_log(call_log.is_some()).exec_filter(launch.surroundings.exec_filter.clone());
     let process = Process::start(&program).map_err(|source| match source {
@@ -255,21 +244,11 @@ pub(crate) fn start_in_lockstep(
         log: VirtualLog::of(log, spec.log_file.clone()),
         call_log,
         purpose: launch.purpose,
-        secrets: if is_refined { secrets } else { Secrets::default() },
+        secrets,
         output: Output::default(),
         taken_notices: 0,
         idle: launch.network.is_none().then(|| IdleMeter::since(starts_at)),
     }))
-}
-
-/// The paths at which a program finds its directory and its assertion file, wherever it is.
-fn own_paths(directory: &Path, model: MachineModel) -> (PathBuf, PathBuf) {
-    let directory = match model {
-        MachineModel::Private | MachineModel::Container => machine::visible_directory(directory),
-        MachineModel::Shared => path::absolute(directory).unwrap_or_else(|_| directory.into()),
-    };
-    let assertion_file = directory.join(ASSERTION_FILE);
-    (directory, assertion_file)
 }
 
 /// Whether a kill with this loss stands for a power failure of the whole machine.
@@ -394,7 +373,7 @@ impl SteppedProgram for Lockstep {
     }
 
     fn has_network_news(&self) -> Option<bool> {
-        let is_reachable = self.process.is_networked() || self.process.watches_volumes();
+        let is_reachable = self.process.is_networked() || self.process.has_volumes();
         is_reachable.then(|| self.process.has_news())
     }
 

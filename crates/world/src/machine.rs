@@ -22,27 +22,18 @@ const POLLS_AFTER_TIMEOUT: u64 = 4;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[non_exhaustive]
 pub enum MachineModel {
-    /// The real machine, which all nodes share. Syncs take no time.
-    #[default]
-    Shared,
     /// A [machine of its own](glomers_lockstep::Machine), on which its directory has a
     /// [fixed path](visible_directory). A sync takes 0.1 to 10 ms, and the first few
     /// [polls after a timeout](Program::polls_after_timeout) take no time.
+    #[default]
     Private,
     /// A private machine that resembles a container. It also has a private address, IPv6 sockets,
     /// a name server, and its own copy of the system's folders.
     Container,
 }
 
-impl MachineModel {
-    /// Whether each program has a machine of its own.
-    pub fn is_private(self) -> bool {
-        self != Self::Shared
-    }
-}
-
-/// The path at which a node on a [private machine](MachineModel::Private) sees its directory:
-/// `/glomers-nodes/` and the directory's name.
+/// The path at which a node sees its directory under virtual time: `/glomers-nodes/` and the
+/// directory's name.
 pub fn visible_directory(directory: &Path) -> PathBuf {
     aliased(directory).map_or_else(|| directory.to_owned(), |(_, name)| name)
 }
@@ -74,9 +65,6 @@ pub(crate) fn configure(
     program = program.directory(directory);
     if keeps_synced {
         program = program.keep_synced(beside(directory, ".synced"));
-    }
-    if model == MachineModel::Shared {
-        return program.variable("PWD", directory);
     }
     program = program
         .polls_after_timeout(POLLS_AFTER_TIMEOUT)

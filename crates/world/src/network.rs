@@ -54,7 +54,6 @@ use order::ActiveOrder;
 pub(crate) use order::MIN_SEGMENT_LATENCY;
 pub use order::{DelayBounds, DeliveryOrder, LinkDelay, Scheduler, Waiting};
 use parked::Parked;
-pub use restart::Startup;
 pub(crate) use rules::Decision;
 use rules::Rules;
 pub use rules::{
@@ -99,7 +98,6 @@ pub(crate) struct NetworkOptions {
     /// Whether a message without delay arrives as it is sent. Otherwise every arrival is a separate
     /// event.
     pub(crate) arrives_at_once: bool,
-    pub(crate) startup: Startup,
     /// If more bytes than this are in flight to one host, further messages to it are dropped.
     pub(crate) in_flight_limit_bytes: usize,
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::clock::ClockKind;
-use crate::network::{Latency, LinkOrder, Startup};
+use crate::network::{Latency, LinkOrder};
 
 /// The options of a world.
 #[derive(Debug, Clone, PartialEq)]
@@ -22,8 +22,10 @@ pub struct WorldOptions {
     /// Whether local hosts pass payloads to each other directly, instead of parsing them from JSON.
     /// The run is the same, unless a payload doesn't survive a round trip through JSON.
     pub passes_payloads: bool,
-    /// How nodes start and restart.
-    pub startup: Startup,
+    /// Whether programs under virtual time start 1 to 2 ms apart, and share clocks whose readings
+    /// depend on the seed, so that generators which are seeded from a clock differ. Otherwise a
+    /// program starts as it is added, and its time of day is exactly the world's.
+    pub staggers_starts: bool,
     /// Limits on the resources that nodes can use.
     pub limits: Limits,
 }
@@ -58,7 +60,7 @@ impl WorldOptions {
             links: LinkOrder::Unordered,
             max_scheduling_delay: Duration::from_micros(100),
             passes_payloads: false,
-            startup: Startup::Simultaneous,
+            staggers_starts: false,
             limits: Limits::default(),
         }
     }

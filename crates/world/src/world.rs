@@ -121,7 +121,6 @@ impl World {
                 options.max_scheduling_delay
             },
             arrives_at_once: is_real,
-            startup: options.startup,
             in_flight_limit_bytes: options.limits.input_bytes,
         };
         let mut world = Self {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::{Instant, SystemTime};
 
 use glomers_node::NodeId;
-use glomers_world::{Journal, Startup, WorldOptions};
+use glomers_world::{Journal, WorldOptions};
 
 use crate::cluster::{Cluster, in_lockstep, role_command, simulated};
 
@@ -16,8 +16,8 @@ struct Clocks {
 }
 
 /// Starts three nodes, and restarts all three at the same instant after they have exited.
-fn clocks_at_start(startup: Startup, seed: u64) -> Vec<Clocks> {
-    let options = WorldOptions { startup, ..simulated(seed) };
+fn clocks_at_start(staggers_starts: bool, seed: u64) -> Vec<Clocks> {
+    let options = WorldOptions { staggers_starts, ..simulated(seed) };
     let mut cluster = Cluster::without_nodes(options, Journal::hash_only());
     for _ in 0..2 {
         let script = role_command("start_times::child_process_clock");
@@ -37,7 +37,7 @@ fn clocks_at_start(startup: Startup, seed: u64) -> Vec<Clocks> {
 #[test]
 fn every_start_has_its_own_clock_readings_which_depend_only_on_the_seed() {
     in_lockstep(|| {
-        let [first, again, other] = [1, 1, 2].map(|seed| clocks_at_start(Startup::Staggered, seed));
+        let [first, again, other] = [1, 1, 2].map(|seed| clocks_at_start(true, seed));
         assert_eq!(first, again);
         assert_ne!(first[0].unix_ms / 1000, other[0].unix_ms / 1000);
         let all = || first.iter().chain(&other);
@@ -49,7 +49,7 @@ fn every_start_has_its_own_clock_readings_which_depend_only_on_the_seed() {
 #[test]
 fn simultaneous_starts_are_at_the_first_instant_of_2026() {
     in_lockstep(|| {
-        for clocks in &clocks_at_start(Startup::Simultaneous, 1)[..3] {
+        for clocks in &clocks_at_start(false, 1)[..3] {
             assert_eq!(clocks.unix_ms, 1_767_225_600_000);
         }
     });

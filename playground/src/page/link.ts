@@ -2,7 +2,6 @@
 
 import { deflateSync, inflateSync, strFromU8, strToU8 } from "fflate";
 import { type Context, type Draft, isDraft } from "./project.ts";
-import { commandsIn } from "./words.ts";
 
 /** The prefix of a fragment that holds a program. */
 const MARK = "program=";
@@ -13,14 +12,9 @@ export const MAX_CHARACTERS = 16_000;
 /** The maximum size of the unpacked text. */
 const MAX_BYTES = 1 << 20;
 
-/** The revision of the simulator's behavior, `Plan::REVISION`. Links without one are from revision 0. */
-export const REVISION = 8;
-
 /** The fragment for a program, or null if it would be too long. */
 export function encode({ files, commands }: Draft, context: Context = {}): string | null {
-  const packed = deflateSync(strToU8(JSON.stringify({ commands, files, revision: REVISION, ...context })), {
-    level: 9,
-  });
+  const packed = deflateSync(strToU8(JSON.stringify({ commands, files, ...context })), { level: 9 });
   const text = btoa(strFromU8(packed, true)).replace(/\+/g, "-").replace(/\//g, "_").replace(/=+$/, "");
   return text.length + MARK.length > MAX_CHARACTERS ? null : MARK + text;
 }
@@ -32,24 +26,13 @@ export function decode(fragment: string): Draft | null {
   return { files, commands };
 }
 
-/** Like `decode`, but the commands of an old link select the revision that reproduces their runs. */
-export function decodeForReplay(fragment: string): Draft | null {
-  const draft = decode(fragment);
-  const revision = draft ? Number(unpack(fragment).revision ?? 0) : REVISION;
-  if (!draft || !(revision < REVISION)) return draft;
-  const pinned = commandsIn(draft.commands).map((line) =>
-    line.replace(/^(test|sweep)\b(?!.* --revision\b)/, `$1 --revision ${revision}`),
-  );
-  return { ...draft, commands: pinned.join("\n") };
-}
-
 /** The context of a fragment that has a program. Links of earlier releases have none. */
 export function contextOf(fragment: string): Context {
   const { origin, time } = unpack(fragment);
   return { origin: typeof origin === "string" ? origin : undefined, time: typeof time === "number" ? time : undefined };
 }
 
-function unpack(fragment: string): Draft & { revision?: unknown; origin?: unknown; time?: unknown } {
+function unpack(fragment: string): Draft & { origin?: unknown; time?: unknown } {
   const packed = atob(fragment.slice(MARK.length).replace(/-/g, "+").replace(/_/g, "/"));
   const bytes = inflateSync(strToU8(packed, true), { out: new Uint8Array(MAX_BYTES) });
   const value: unknown = JSON.parse(strFromU8(bytes));

@@ -7,7 +7,7 @@ import { button, make, part } from "./elements.ts";
 import { type Exercise, exerciseAt, homeFragment } from "./exercise.ts";
 import { manageFiles } from "./files.ts";
 import { showGuide } from "./guide.ts";
-import { contextOf, decodeForReplay } from "./link.ts";
+import { contextOf, decode } from "./link.ts";
 import { exportToFile, manageWork } from "./my-work.ts";
 import { keep, whenUnsaved } from "./notebook.ts";
 import { clearOutput, dismiss, notify, setProgress, setStaged, setStatus, showView } from "./outcome.ts";
@@ -53,7 +53,7 @@ workbench.ready.then(
 /** Opens the exercise in the URL. A linked program is saved first, so that a reload keeps the user's edits. */
 function open(): void {
   try {
-    const linked = decodeForReplay(location.hash.slice(1));
+    const linked = decode(location.hash.slice(1));
     if (linked) history.replaceState(null, "", `#${keepLinked({ ...linked, ...contextOf(location.hash.slice(1)) })}`);
   } catch (error) {
     notify(`This link is invalid, and may have been truncated (${(error as Error).message}).`);

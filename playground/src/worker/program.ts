@@ -13,7 +13,7 @@ export interface Start {
   unixStartNs: number;
   /** How many empty polls take no time after a wait has timed out; see `lockstep`. */
   pollsAfterTimeout: number;
-  /** How far each read advances a fine clock, so that no two reads are equal. It is 0 in older revisions. */
+  /** How far each read advances a fine clock, so that no two reads are equal. */
   tickNs: number;
 }
 

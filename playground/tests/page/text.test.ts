@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { deflateSync, strToU8 } from "fflate";
 import { differences } from "../../src/page/difference.ts";
 import { faultsIn, lineOf, manualFaults, withFault, withLine, withoutFaults } from "../../src/page/faults.ts";
-import { decode, decodeForReplay, encode, MAX_CHARACTERS, REVISION } from "../../src/page/link.ts";
+import { decode, encode, MAX_CHARACTERS } from "../../src/page/link.ts";
 import { merged } from "../../src/page/log.ts";
 import { mistakesIn, printsIn } from "../../src/page/mistakes.ts";
 import { suggestionAfter } from "../../src/page/next.ts";
@@ -56,13 +56,11 @@ test("a link preserves a program, unless it is damaged or too long", () => {
   assert.ok(encode({ commands: "", files: { "a.js": random, "b.js": random.split("").reverse().join("") } }) === null);
 });
 
-test("a link of an earlier version runs with that version's behavior", () => {
+test("a link of an earlier version opens", () => {
   const draft = { commands: "glomers test 3c --seed 1\nwhy", files: { "a.js": "" } };
-  const old = `program=${Buffer.from(deflateSync(strToU8(JSON.stringify(draft)))).toString("base64url")}`;
-  assert.equal(decodeForReplay(old)?.commands, "test --revision 0 3c --seed 1\nwhy");
-  assert.deepEqual(decodeForReplay(encode(draft) ?? ""), draft);
-  const plan = readFileSync(new URL("../../../crates/workbench/src/plan/revision.rs", import.meta.url), "utf8");
-  assert.equal(REVISION, Number(plan.match(/const LATEST: u32 = (\d+)/)?.[1]));
+  const packed = deflateSync(strToU8(JSON.stringify({ ...draft, revision: 3 })));
+  const old = `program=${Buffer.from(packed).toString("base64url")}`;
+  assert.deepEqual(decode(old), draft);
 });
 
 test("an error is marked at a line of the program", () => {

@@ -41,11 +41,9 @@ const RUNS: [directory: string, program: string, words: string][] = [
   [PROJECTS, "txn.js", "-w txn-rw-register --node-count 3 --time-limit 10 --rate 20 --nemesis-script kills.txt"],
   // No timeouts, because they take one more loop iteration in Python 3.11 than in 3.14.
   [PYTHON, "broadcast.py", "-w broadcast --node-count 3 --time-limit 5 --latency 20"],
-  [PYTHON, "broadcast.py", "-w broadcast --node-count 3 --time-limit 5 --latency 20 --revision 5"],
   [PYTHON, "kafka.py", "-w kafka --node-count 2 --time-limit 3 --rate 20"],
   [PROGRAMS, "blocking.py", "-w broadcast --node-count 3 --time-limit 3 --latency 5"],
-  // It sends nanoseconds. Since revision 6, they include the clock reads of Node.js itself.
-  [PROGRAMS, "events.js", "-w echo --node-count 2 --time-limit 3 --rate 5 --revision 5"],
+  [PROGRAMS, "events.js", "-w echo --node-count 2 --time-limit 3 --rate 5"],
   [PROGRAMS, "environment.js", "-w unique-ids --node-count 2 --time-limit 2 --rate 10"],
   [PROGRAMS, "environment.py", "-w unique-ids --node-count 2 --time-limit 2 --rate 10"],
   [PROGRAMS, "lines.mjs", "-w broadcast --node-count 4 --time-limit 5 --latency 7 --latency-dist exponential"],

@@ -238,8 +238,8 @@ impl Source {
                 let directory = path.parent().filter(|_| {
                     path.ends_with(files::HISTORY_EDN) || path.ends_with(files::HISTORY_TEXT)
                 });
-                let unfinished =
-                    directory.and_then(|directory| unfinished(&run_file(directory)?, directory));
+                let unfinished = directory
+                    .and_then(|directory| unfinished(&RunFile::read(directory).ok()?, directory));
                 Self::text(Input::file(open(path)?), Metadata { unfinished, ..Metadata::default() })
             }
             Location::Text(file) => {
@@ -361,8 +361,8 @@ fn open_error(path: &Path, source: io::Error) -> OpenError {
 /// Reads the metadata from `run.json`, or else from Jepsen's log, or else from the name of the
 /// parent directory, which in Maelstrom's store is the workload.
 fn run_metadata(directory: &Path) -> Metadata {
-    match run_file(directory) {
-        Some(run) => Metadata {
+    match RunFile::read(directory) {
+        Ok(run) => Metadata {
             models: promised_models(Some(&run.plan), &run.argv),
             facts: facts::read(directory, &run),
             results: reading::results(directory).unwrap_or_default(),
@@ -374,7 +374,7 @@ fn run_metadata(directory: &Path) -> Metadata {
             plan: Some(run.plan).filter(|plan| plan.concurrency <= MAX_CLIENTS),
             ..Metadata::default()
         },
-        None => jepsen_metadata(directory),
+        Err(_) => jepsen_metadata(directory),
     }
 }
 
@@ -382,10 +382,6 @@ fn has_dead_node(run: &RunFile) -> bool {
     run.all_findings().filter_map(Finding::kind).any(|kind| {
         matches!(kind, FindingKind::NodeExited | FindingKind::NodeKilled | FindingKind::NotStarted)
     })
-}
-
-fn run_file(directory: &Path) -> Option<RunFile> {
-    serde_json::from_str(&std::fs::read_to_string(directory.join(files::RUN)).ok()?).ok()
 }
 
 /// Why a run did not finish; `None` if it did.

@@ -19,7 +19,7 @@ use super::error::CliError;
 use super::terminal::output;
 use super::terminal::progress::Terminal;
 use crate::execution::seeds::UnstoredRun;
-use crate::execution::{self, Report, Request, virtual_run};
+use crate::execution::{self, Hooks, Report, Request, virtual_run};
 use crate::platform::clock;
 use crate::store::run_directory::manifest::NodeProgram;
 use crate::text::shell;
@@ -63,6 +63,16 @@ impl Settings {
     /// Runs `plan` under virtual time, and stores the run.
     pub(super) fn record(&self, plan: &CheckedPlan) -> Result<Report, CliError> {
         Ok(execution::run(&self.request(plan), &mut Terminal::quiet(plan))?)
+    }
+
+    /// Like [`Self::record`], but with a `doubt`, a run that passes is unknown for that reason.
+    pub(super) fn record_doubting(
+        &self,
+        plan: &CheckedPlan,
+        doubt: Option<&str>,
+    ) -> Result<Report, CliError> {
+        let hooks = Hooks { doubt, ..Hooks::default() };
+        Ok(execution::run_with(&self.request(plan), &mut Terminal::quiet(plan), hooks)?)
     }
 
     /// Like [`Self::record`], for a shrunk plan. Its report lists every fault.

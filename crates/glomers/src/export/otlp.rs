@@ -13,6 +13,7 @@ use std::sync::Arc;
 use glomers_check::{AvailabilityGoal, Operation, OperationKind, Process, Value as Edn, edn};
 use glomers_workbench::internal::Facts;
 use glomers_workbench::plan::Plan;
+use glomers_workbench::stored;
 use glomers_workbench::trace::{Event, EventKind, Message, Position};
 use glomers_workbench::workloads::{self, Definition};
 use rustc_hash::{FxHashMap, FxHasher};
@@ -385,11 +386,9 @@ pub(crate) fn read(mut source: impl BufRead) -> Result<Recorded, String> {
                     }
                     WORKLOAD => recorded.workload = Some(text.to_owned()),
                     WORKLOAD_FILE => recorded.workload_file = Some(text.to_owned()),
-                    // Parsing it through a `Value` shares the code that reads `run.json`.
                     PLAN => {
-                        recorded.plan = serde_json::from_str::<Value>(text)
-                            .and_then(serde_json::from_value)
-                            .ok();
+                        recorded.plan =
+                            serde_json::from_str::<Value>(text).and_then(stored::plan).ok();
                     }
                     SEED => recorded.seed = text.parse().ok(),
                     ARGUMENTS => {

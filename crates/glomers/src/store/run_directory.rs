@@ -23,6 +23,7 @@ pub(crate) mod log;
 pub mod manifest;
 pub mod reading;
 pub(crate) mod stacks;
+pub(crate) mod stored;
 pub(crate) mod timeline;
 
 use std::path::{Path, PathBuf};

@@ -13,7 +13,8 @@ use serde::{Deserialize, Serialize};
 
 use self::outline::{Outline, Plan};
 use crate::platform::system;
-use crate::store::run_directory::manifest::{RunFile, RunStatus, upgrade_findings};
+use crate::store::run_directory::manifest::{RunFile, RunStatus};
+use crate::store::run_directory::stored::upgrade_findings;
 use crate::store::run_directory::{is_under_way, reading};
 use crate::text::shell;
 

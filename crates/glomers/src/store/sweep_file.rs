@@ -25,6 +25,7 @@ use glomers_workbench::internal::{
 };
 use glomers_workbench::plan::Plan;
 use glomers_workbench::search::sweep::{GENERATION, Results, SeedResult};
+use glomers_workbench::stored;
 use glomers_world::internal::used_files;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -141,7 +142,7 @@ impl TestIdentity {
     /// whether the program's other files have changed.
     pub(crate) fn probe_in(&self, path: &Path) -> Option<Subject> {
         let mut lines = BufReader::new(path.is_file().then(|| File::open(path))?.ok()?).lines();
-        let Header { mut test, .. } = serde_json::from_str(&lines.next()?.ok()?).ok()?;
+        let Header { mut test, .. } = Header::parse(lines.next()?.ok()?.as_bytes())?;
         // A process that was killed early has left only its header.
         while serde_json::from_str::<SeedResult>(&lines.next()?.ok()?).is_err() {}
         let subject = test.as_object_mut()?.remove(SUBJECT)?;
@@ -170,6 +171,18 @@ impl Header {
             roster: campaign.roster(),
             cluster: None,
         }
+    }
+
+    /// `None` if the line is not a header.
+    fn parse(line: &[u8]) -> Option<Self> {
+        let mut header: Self = serde_json::from_slice(line).ok()?;
+        if let Some(plan) = header.test.get_mut("plan") {
+            stored::upgrade_plan(plan);
+        }
+        if let Some(subject) = header.test.get_mut(SUBJECT) {
+            stored::upgrade_subject(subject);
+        }
+        Some(header)
     }
 
     pub(crate) fn workload(&self) -> &str {
@@ -275,7 +288,7 @@ impl Collected {
         let mut is_finished = BTreeMap::new();
         for (number, line) in BufReader::new(source).split(b'\n').enumerate() {
             let line = line.map_err(|error| SweepFileError::new(path, error))?;
-            if let Ok(header) = serde_json::from_slice::<Header>(&line) {
+            if let Some(header) = Header::parse(&line) {
                 if header.format > FORMAT {
                     let format = header.format;
                     return Err(SweepFileError::Format { path: path.to_owned(), format });

@@ -97,7 +97,7 @@ fn the_command_of_an_old_run_still_describes_the_same_test() {
     let sandbox = Sandbox::new();
     copy(&kept("stores/4ed5946/kafka"), &sandbox.store().join("kafka"));
     let shown = sandbox.glomers("store show kafka/20261223T092816.052Z");
-    shown.expect_code(0).expect_said(&[" --txn --revision 0 -- kafka"]);
+    shown.expect_code(0).expect_said(&[" --txn -- kafka"]);
     // The three crashes of its clients are deliberate, and don't count as operations.
     shown.expect_said(&["24 (24 ok, 0 failed, 0 unknown)"]);
 }

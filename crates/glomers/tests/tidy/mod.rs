@@ -3,7 +3,6 @@
 mod builds;
 mod journal;
 mod modules;
-mod revisions;
 mod rulings;
 mod style;
 mod wording;

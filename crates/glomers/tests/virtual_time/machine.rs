@@ -6,6 +6,7 @@ use std::os::unix::net::UnixDatagram;
 use std::time::UNIX_EPOCH;
 
 use glomers_workbench::plan::Date;
+use glomers_workbench::plan::Plan;
 use serde_json::Value;
 
 use crate::support::requirements::is_installed;
@@ -121,24 +122,55 @@ fn nodes_that_reach_the_same_harmless_limit_share_a_warning() {
     assert_eq!((&warnings[0]["count"], &warnings[1]), (&3.into(), &Value::Null), "{warnings}");
 }
 
+/// Gives the latest run an earlier revision, and returns its plan.
+fn backdate(sandbox: &Sandbox) -> Value {
+    let mut run = run_file(sandbox);
+    run["plan"]["revision"] = 2.into();
+    sandbox.write("store/latest/run.json", run.to_string());
+    run["plan"].take()
+}
+
 #[test]
 fn a_replay_of_an_earlier_revision_says_if_it_may_differ() {
     let Some(sandbox) = project("") else { return };
     let warns =
         |line: &str| sandbox.glomers(line).expect_code(0).stderr.contains("the recorded run");
     test(&sandbox, "--revision 2").expect_code(0);
-    let plan = run_file(&sandbox)["plan"].take();
+    assert_eq!(run_file(&sandbox)["plan"]["revision"], Plan::REVISION, "the option is ignored");
+    let plan = backdate(&sandbox);
     assert!(!warns("replay --store other"), "the replay has the same history");
 
     sandbox.write("regressions/old.txt", format!("plan {plan}\nat 0s client 0 echo \"a\"\n"));
     assert!(warns("replay regressions/old.txt --bin ./node --store other"));
     assert!(warns("replay regressions --bin ./node"));
 
-    // A node that replies later simulates a corrected supervisor.
+    // A node that replies later stands in for a change of the rules.
     let late = format!("#!/bin/sh\n{} | while read -r line; do\n", program("echo"));
     sandbox.write_program("node", &format!("{late}sleep 0.001; echo \"$line\"; done\n"));
     assert!(warns("replay"));
     assert!(!warns("replay"), "the replay was stored with the latest revision");
+}
+
+#[test]
+fn a_failure_of_an_earlier_revision_that_does_not_recur_is_unknown() {
+    let Some(sandbox) = project("") else { return };
+    let wrong = r#"sed -u 's/"echo":"/&wrong /'"#;
+    sandbox.write_program("broken", &format!("#!/bin/sh\n{} | {wrong}\n", program("echo")));
+    let line = "test --virtual -w echo -n 1 --time-limit 1 --seed 1 --bin ./broken";
+    sandbox.glomers(line).expect_code(1);
+    let replay = |arguments: &str| sandbox.glomers(format!("replay {arguments} --store other"));
+    replay("store/latest --bin ./node").expect_code(0);
+
+    let plan = backdate(&sandbox);
+    replay("store/latest").expect_code(1);
+    replay("store/latest --bin ./node").expect_code(2).expect_said(&["earlier version"]);
+    sandbox.glomers("check other/latest").expect_code(2);
+
+    for (path, status) in [("old.txt", 2), ("regressions/old.txt", 0)] {
+        sandbox.write(path, format!("plan {plan}\nat 0s client 0 echo \"a\"\n"));
+        replay(&format!("{path} --bin ./broken")).expect_code(1);
+        replay(&format!("{path} --bin ./node")).expect_code(status);
+    }
 }
 
 #[test]

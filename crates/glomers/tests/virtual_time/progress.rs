@@ -53,16 +53,13 @@ fn waits_on_a_volume_end_when_another_host_acts_or_dies() {
 
 #[test]
 #[ignore = "needs Java"]
-fn java_waits_for_its_compiler_except_in_an_older_plan() {
+fn java_waits_for_its_compiler() {
     if !has_virtual_time() || !is_installed("java", "--version") {
         return;
     }
     let (sandbox, echo) = (Sandbox::new(), program("echo"));
     let script = format!("#!/bin/sh\njava -XX:+PrintCommandLineFlags -version >&2; exec {echo}");
     sandbox.write_program("node", &script);
-    for (options, waits) in [("", true), ("--revision 6", false)] {
-        let line = format!("test --virtual -w echo -n 1 --time-limit 1 --bin ./node {options}");
-        sandbox.glomers(line).expect_code(0);
-        assert_eq!(sandbox.read("node-logs/n0.log").contains("-BackgroundCompilation"), waits);
-    }
+    sandbox.glomers("test --virtual -w echo -n 1 --time-limit 1 --bin ./node").expect_code(0);
+    assert!(sandbox.read("node-logs/n0.log").contains("-BackgroundCompilation"));
 }

@@ -8,10 +8,10 @@ use crate::internal::host::Miss;
 use crate::net::ConnectionId;
 
 impl Process {
-    /// Whether it has volumes, and watches them.
-    pub fn watches_volumes(&self) -> bool {
+    /// Whether it has volumes. What another machine does in them is [news](Self::has_news).
+    pub fn has_volumes(&self) -> bool {
         #[cfg(supervisor)]
-        return self.tree.watches_volumes();
+        return self.tree.has_volumes();
         #[cfg(not(supervisor))]
         false
     }

@@ -11,7 +11,6 @@ use std::{fmt, thread};
 
 use glomers_lockstep::internal::folders::{Folders, SystemFolders};
 use glomers_lockstep::internal::fork_lock::spawn;
-use glomers_lockstep::internal::refined;
 use glomers_lockstep::net::Network;
 use glomers_lockstep::{Machine, Notice, Program};
 use nix::sys::signal::{Signal, killpg};
@@ -224,7 +223,7 @@ impl Case {
             let address = Ipv4Addr::new(127, 0, 1, 1);
             program = program.network(Network::new(address, "n0").host("n0", address));
         }
-        if setup.has_machine { refined(program) } else { program }
+        program
     }
 
     fn print(&self, title: impl fmt::Display, output: &str) {

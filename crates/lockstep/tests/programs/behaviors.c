@@ -761,9 +761,10 @@ static void race(void) {
 // Sleeps as Ruby does: until the clock is past the deadline, not just at it.
 static void polls_past_deadline(void) {
   struct timespec start, time;
-  clock_gettime(CLOCK_MONOTONIC, &start);
+  // The reads of a fine clock would themselves take it past the deadline.
+  clock_gettime(CLOCK_MONOTONIC_COARSE, &start);
   for (;;) {
-    clock_gettime(CLOCK_MONOTONIC, &time);
+    clock_gettime(CLOCK_MONOTONIC_COARSE, &time);
     long left = 1000000000 - (time.tv_sec - start.tv_sec) * 1000000000 - (time.tv_nsec - start.tv_nsec);
     if (left < 0) break;
     struct timespec timeout = {left / 1000000000, left % 1000000000};

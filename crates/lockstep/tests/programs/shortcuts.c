@@ -170,11 +170,18 @@ static __attribute__((noinline)) long poll_for(int epoll, int timeout_ms) {
   return CALL(SYS_epoll_wait, epoll, &event, 1, timeout_ms);
 }
 
+// Unlike a fine clock, this one does not advance when it is read.
+static long coarse_ns(void) {
+  struct timespec time;
+  clock_gettime(CLOCK_MONOTONIC_COARSE, &time);
+  return time.tv_sec * 1000000000 + time.tv_nsec;
+}
+
 // Polls until time passes, and prints how many polls that took.
 static void spin(int epoll) {
-  long start_ns = now_ns(), count = 0;
-  for (; now_ns() == start_ns; count++) poll_for(epoll, 0);
-  printf("%ld polls in %ld ns\n", count, now_ns() - start_ns);
+  long start_ns = coarse_ns(), count = 0;
+  for (; coarse_ns() == start_ns; count++) poll_for(epoll, 0);
+  printf("%ld polls in %ld ns\n", count, coarse_ns() - start_ns);
 }
 
 static void polls(void) {

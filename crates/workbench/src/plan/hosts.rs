@@ -8,7 +8,6 @@ use glomers_world::client_name;
 use super::Plan;
 use super::cluster_file::definition::{Definition, Faults, STATE, TestOptions};
 use super::cluster_file::{ClusterFile, TEST};
-use super::revision::Behavior;
 
 /// A row of [`Plan::hosts`].
 #[derive(Debug, Clone)]
@@ -167,11 +166,6 @@ impl Plan {
     /// Whether the operations are executions of a cluster file's test program.
     pub fn has_test(&self) -> bool {
         self.cluster.as_ref().and_then(ClusterFile::test_options).is_some()
-    }
-
-    /// Whether its test is judged case by case.
-    pub(crate) fn has_cases(&self) -> bool {
-        glomers_world::HAS_SUPERVISOR && self.has(Behavior::TEST_CASES)
     }
 
     pub(crate) fn test_options(&self) -> TestOptions {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use glomers_world::internal::folders::{Checkout, REPOSITORY};
 
-use super::{Behavior, ClusterFile, Date, Plan};
+use super::{ClusterFile, Date};
 
 /// The name of a project's configuration.
 pub const CONFIG_FILE: &str = "glomers.toml";
@@ -25,12 +25,5 @@ impl ClusterFile {
         let time = date.unwrap_or_default().unix_time().saturating_sub(CHECKOUT_AGE);
         let root = project_root(self.directory()).to_owned();
         Checkout { root, unix_time_ns: time.as_nanos() as u64 }
-    }
-}
-
-impl Plan {
-    /// The project of a cluster file, if its files have virtual times under this plan.
-    pub(crate) fn checkout(&self, file: &ClusterFile) -> Option<Checkout> {
-        self.has(Behavior::VIRTUAL_CHECKOUT_TIME).then(|| file.checkout(self.date))
     }
 }

@@ -1,8 +1,4 @@
 //! What a search adds to a cluster file's `[test]`.
-//!
-//! - `released`: the form in which files have it.
-
-mod released;
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -10,32 +6,39 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use self::released::TestRule;
-pub(crate) use self::released::{Earlier, as_rules};
+use super::is_default;
 
 /// How one run executes the test, and how it takes a failure. The default is a single run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "Vec<TestRule>", into = "Vec<TestRule>")]
+#[serde(default)]
 pub struct TestPlan {
     /// Whether an execution may fail at a request that a fault breaks. One must then pass after the
     /// recovery.
+    #[serde(skip_serializing_if = "is_default")]
     pub(crate) is_lenient: bool,
+    #[serde(skip_serializing_if = "is_default")]
     pub(crate) scope: CaseScope,
     /// Whether the operations end as soon as the listed ones and the script are done.
+    #[serde(skip_serializing_if = "is_default")]
     pub(crate) ends_early: bool,
+    #[serde(skip_serializing_if = "is_default")]
     pub(crate) ending: Ending,
     /// Whether the fault may outlast the test's retries and deadlines.
+    #[serde(skip_serializing_if = "is_default")]
     pub(crate) has_outage: bool,
     /// If the sweep, and not the user, lets executions overlap: how long one takes without faults.
+    #[serde(skip_serializing_if = "is_default")]
     pub(crate) overlap: Option<Duration>,
+    #[serde(skip_serializing_if = "is_default")]
     pub(crate) habits: Habits,
     /// Only control runs have one. They are never stored, and neither is this.
+    #[serde(skip)]
     pub(crate) intervention: Intervention,
-    pub(crate) earlier: Earlier,
 }
 
 /// Which cases an execution runs.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub(crate) enum CaseScope {
     #[default]
     Suite,
@@ -45,7 +48,8 @@ pub(crate) enum CaseScope {
 }
 
 /// What follows the faults.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub(crate) enum Ending {
     /// An execution shows that the servers have recovered, and then the check runs.
     #[default]
@@ -57,14 +61,18 @@ pub(crate) enum Ending {
 }
 
 /// What a probe has learned about one version of the test.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 pub(crate) struct Habits {
     /// Whether it does not retry a lost request, or its retries are lost too.
+    #[serde(skip_serializing_if = "is_default")]
     pub(crate) is_fragile: bool,
     /// Whether it prints TAP without a plan.
+    #[serde(skip_serializing_if = "is_default")]
     pub(crate) is_unplanned: bool,
     /// The hashes of the errors that its cases get without faults, and of the entries that they log
     /// although they pass.
+    #[serde(skip_serializing_if = "is_default")]
     pub(crate) expected: BTreeSet<u32>,
 }
 

@@ -171,7 +171,6 @@ fn derived_tests(replay: &Replay, count: u64) -> impl Iterator<Item = Plan> {
         delays: None,
         time_limit: plan.time_limit.max(MIN_DERIVED_LENGTH),
         liveness: Duration::ZERO,
-        revision: Plan::REVISION,
         ..replay.plan().clone()
     };
     let swarm = Swarm { nodes: false, latency: false, ..Swarm::ALL };

@@ -95,7 +95,6 @@ impl KeptFault {
             statements.partition(|statement| matches!(statement.start, Start::At(_)));
         // A run of the probe has faults at several requests.
         let trigger = common_trigger(&aimed)?.clone();
-        let plan = Plan { revision: Plan::REVISION, ..plan };
         let occurrences = replay.search().and_then(|search| search.occurrences);
         Some(Self { hosts: plan.hosts(), plan, trigger, aimed, timed, occurrences })
     }

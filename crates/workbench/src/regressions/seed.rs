@@ -99,7 +99,6 @@ impl Seed {
             Some(_) => Outcome::OtherFailure,
             None if result.validity == Verdict::Valid && is_missed => Outcome::Missed,
             None if result.validity == Verdict::Valid => Outcome::Valid,
-            // Before revision 6, a long tail of latencies could fail the final reads.
             None if result.tested_too_little || run.lacks_final_reads() => Outcome::Inconclusive,
             None => Outcome::Unknown,
         };

@@ -152,12 +152,6 @@ impl CheckedPlan {
         self
     }
 
-    /// The same plan with another supported revision.
-    pub(crate) fn with_revision(mut self, revision: u32) -> Self {
-        self.plan.revision = revision;
-        self
-    }
-
     /// The same test on another date.
     #[must_use]
     pub fn with_date(mut self, date: Date) -> Self {

@@ -25,7 +25,7 @@ use glomers_node::{Node, Random, RawReply, Router};
 use glomers_protocol::init::{Init, InitOk};
 use glomers_protocol::{Body, NodeId, RawBody, Request};
 use glomers_world::{
-    HostIndex, HostRole, ProcessSpec, SpawnError, Startup, SteppedProgram, World, node_seed,
+    HostIndex, HostRole, ProcessSpec, SpawnError, SteppedProgram, World, node_seed,
 };
 
 pub(crate) use self::commands::CommandOutcome;
@@ -40,7 +40,7 @@ pub(super) use self::snapshots::SnapshotReader;
 use self::startup::Startups;
 use super::account::{Logs, Restart};
 use super::servers::{Servers, require_own_directory};
-use crate::plan::{Behavior, Kind, Plan};
+use crate::plan::{Kind, Plan};
 use crate::text::{QUOTE_CHARS, excerpt};
 use crate::workloads::SetUp;
 use crate::workloads::clients::{
@@ -112,7 +112,6 @@ pub(crate) struct Cluster {
     /// What the nodes run, if the plan has a cluster file.
     real_servers: Option<Servers>,
     set_up: Option<SetUp>,
-    pub(crate) revision: u32,
     /// Whether a server without `restart` is restarted if a fault has made its start fail.
     retries_starts: bool,
     /// The plan's hosts, and then the nodes that have joined, including those that have left.
@@ -146,8 +145,7 @@ impl Cluster {
             set_up,
             changes: Changes::new(&plan.nodes),
             startups: Startups::default(),
-            revision: plan.revision,
-            retries_starts: plan.has_test() && plan.has(Behavior::RETRIED_STARTS),
+            retries_starts: plan.has_test(),
             hosts: hosts.collect(),
             restarts: Vec::new(),
             excused_exits: Vec::new(),
@@ -253,7 +251,7 @@ impl Cluster {
         let server = &mut self.hosts[node];
         server.initiator = Some(host);
         // A restarted node, like a new one, gets init and the setup before any other request.
-        if let (Some(node_host), Startup::Staggered) = (server.process, world.options().startup) {
+        if let Some(node_host) = server.process {
             world.reserve(node_host, host);
         }
         let (start, answers) = (server.starts, Rc::clone(&self.answers));
@@ -354,10 +352,9 @@ impl Cluster {
     /// as the plan says. Returns false if it would have stayed down anyway.
     pub(crate) fn kill(&mut self, world: &mut World, node: usize) -> bool {
         self.remember_process(world, node);
-        let cancels_restart = Behavior::KILLS_CANCEL_RESTARTS.is_in(self.revision);
         match (self.running_host(world, node), self.hosts[node].state) {
             (Some(host), _) => world.kill(host),
-            (None, State::RestartAt(_)) if cancels_restart => {}
+            (None, State::RestartAt(_)) => {}
             (None, _) => return false,
         }
         let Host { state, disk, storage, storage_random, .. } = &mut self.hosts[node];

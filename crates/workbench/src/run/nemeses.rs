@@ -78,7 +78,7 @@ use super::requests::Decoder;
 use crate::plan::episodes::Outcome;
 use crate::plan::settings::{Setting, Settings};
 use crate::plan::span::Span;
-use crate::plan::{Behavior, FaultScript, Plan};
+use crate::plan::{FaultScript, Plan};
 use crate::workloads::generator::{Aim, Calm};
 
 /// The definition of a random fault.
@@ -235,10 +235,8 @@ pub(crate) struct Nemesis {
     /// What each of them did.
     pub(crate) injected: Vec<InjectedFault>,
     pub(crate) omissions: Vec<(String, Omission)>,
-    /// When the operations end, if the faults that end then must do so in the order of a replay.
-    time_limit: Option<Time>,
-    /// Whether `heal_at` also ends the script.
-    ends_script: bool,
+    /// When the operations end. The faults that end then must do so in the order of a replay.
+    time_limit: Time,
     /// Whether the script lists the faults of a recorded run, which spared the same nodes.
     is_replay: bool,
     /// Whether all active faults are being healed.
@@ -265,10 +263,10 @@ impl Nemesis {
             .filter_map(|definition| Schedule::new(definition, plan, world, nodes))
             .collect();
         let script = ScriptRun::start(plan, world, decoder);
-        let ends_script = plan.has(Behavior::LIVENESS_ENDS_SCRIPT) && plan.operations.is_none();
+        let is_replay = plan.operations.is_some();
         let calm_at = (!plan.liveness.is_zero())
             .then(|| Time::ZERO + plan.time_limit.saturating_sub(plan.liveness));
-        let heal_at = calm_at.filter(|_| ends_script || !plan.nemesis.is_empty());
+        let heal_at = calm_at.filter(|_| !is_replay || !plan.nemesis.is_empty());
         let episode_runner = EpisodeRunner::start(plan, world);
         let adversary = (plan.has_fault(ADVERSARY) && episode_runner.is_none())
             .then(|| Adversary::start(plan, world));
@@ -283,9 +281,8 @@ impl Nemesis {
             mean_pause: plan.nemesis_interval,
             heal_at,
             calm_at,
-            ends_script,
-            time_limit: plan.has(Behavior::ORDERED_HEALING).then(|| Time::ZERO + plan.time_limit),
-            is_replay: plan.operations.is_some(),
+            time_limit: Time::ZERO + plan.time_limit,
+            is_replay,
             ..Self::default()
         }
     }
@@ -360,7 +357,7 @@ impl Nemesis {
         }
         if self.heal_at.is_some_and(|at| at <= now) {
             (self.heal_at, self.healed_at) = (None, Some(now));
-            if self.ends_script {
+            if !self.is_replay {
                 self.end_script(now);
             }
             self.stop_choosing();
@@ -406,7 +403,7 @@ impl Nemesis {
                     self.script.observe_start(id, Some(text), lasts.map(|lasts| now + lasts));
                     return Some(step);
                 }
-                Request::End(_) if self.time_limit.is_some_and(|limit| limit <= now) => {
+                Request::End(_) if self.time_limit <= now => {
                     self.end_script(now);
                     self.is_healing = true;
                 }

@@ -37,7 +37,6 @@ use std::time::Duration;
 use glomers_check::internal::CompactSort;
 use glomers_check::{Operation, Process};
 use glomers_world::internal::stalls::Stalling;
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::nemeses::adversary::pin_tactic;
@@ -45,6 +44,7 @@ use super::nemeses::{ADVERSARY, script, stalling};
 use super::{CheckedPlan, PlanError, registry};
 use crate::plan::episodes::Episodes;
 use crate::plan::{ClusterFile, FaultScript, Load, Plan, PlannedDelay, PlannedOperation};
+use crate::stored;
 
 /// The latest format. The line `format 1` may be left out.
 const FORMAT: &str = "2";
@@ -60,6 +60,7 @@ pub struct Replay {
     origin: Option<Box<Plan>>,
     search: Option<Search>,
     architecture: Option<String>,
+    is_outdated: bool,
 }
 
 /// What a regression test does with the origin, after the exact replay.
@@ -104,8 +105,9 @@ pub enum ReplayError {
 
 impl Replay {
     /// Makes a replay of a plan, without random operations and random faults.
-    pub(crate) fn new(mut plan: Plan) -> Result<Self, PlanError> {
-        plan.test_rules.earlier.is_batch = false;
+    pub(crate) fn new(plan: Plan) -> Result<Self, PlanError> {
+        let is_outdated = stored::is_outdated(&plan);
+        let plan = stored::relabeled(plan);
         // The failures of a test are judged again, with the time that its sweep has allowed.
         let waits_for_recovery = plan.load.waits_for_recovery && plan.test_rules.is_lenient;
         // With its trigger, a replay can become the regression test of a planned fault.
@@ -122,7 +124,8 @@ impl Replay {
             ..plan
         })?;
         let faults = plan.faults().to_vec();
-        Ok(Self { plan: plan.with_faults(faults), origin: None, search: None, architecture: None })
+        let plan = plan.with_faults(faults);
+        Ok(Self { plan, origin: None, search: None, architecture: None, is_outdated })
     }
 
     /// The replay of a run, from its plan, the operations of its history and its faults.
@@ -137,22 +140,13 @@ impl Replay {
         let is_final =
             |operation: &PlannedOperation| operation.extra.iter().any(|(name, _)| name == "final?");
         let mut operations = PlannedOperation::of_history(history, plan.concurrency);
-        // A batch has no time limit, but ends when its faults have.
-        let time_limit =
-            match (plan.test_rules.earlier.is_batch, operations.iter().find(|it| is_final(it))) {
-                (false, _) => plan.time_limit,
-                (_, Some(first)) => first.at.saturating_sub(plan.recovery),
-                (_, None) => {
-                    Duration::from_nanos(history.last().map_or(0, |last| last.time_ns) + 1)
-                }
-            };
         // Drop the final operations, which the workload adds itself. Only they are invoked after
         // the time limit.
-        operations.retain(|operation| operation.at < time_limit && !is_final(operation));
+        operations.retain(|operation| operation.at < plan.time_limit && !is_final(operation));
         let nemesis_script = Some(faults.clone());
         let recorded = script::in_plan(script::of_history(plan, history).text(), plan);
         let stalls_threads = stalling(plan) == Stalling::Anywhere;
-        let mut plan = Plan { time_limit, ..Plan::clone(plan) };
+        let mut plan = Plan::clone(plan);
         let mut origin = Plan { fail_fast: true, ..plan.clone() };
         if origin.has_fault(ADVERSARY) {
             // Otherwise each further seed would choose another tactic.
@@ -195,9 +189,9 @@ impl Replay {
         &self.plan
     }
 
-    /// The random test that found the run, if that is known. A batch can't be executed again.
+    /// The random test that found the run, if that is known.
     pub(crate) fn origin(&self) -> Option<Plan> {
-        let origin = *self.origin.clone().filter(|origin| !origin.test_rules.earlier.is_batch)?;
+        let origin = *self.origin.clone()?;
         Some(Plan {
             nodes: self.plan.cluster.as_ref().and_then(ClusterFile::nodes).unwrap_or(origin.nodes),
             cluster: self.plan.cluster.clone(),
@@ -212,7 +206,8 @@ impl Replay {
     }
 
     pub(crate) fn with_origin(self, origin: Option<Plan>) -> Self {
-        let bare = |plan| Box::new(Plan { cluster: None, workload_file: None, ..plan });
+        let bare =
+            |plan| Box::new(Plan { cluster: None, workload_file: None, ..stored::relabeled(plan) });
         Self { origin: origin.map(bare), ..self }
     }
 
@@ -252,6 +247,7 @@ impl Replay {
             origin: self.origin.clone(),
             search: self.search.clone(),
             architecture: self.architecture.clone(),
+            is_outdated: self.is_outdated,
         }
     }
 
@@ -274,11 +270,10 @@ impl Replay {
         self.with_plan(self.plan.clone().with_seed(seed))
     }
 
-    /// The same replay with the latest revision that has its rules, to be recorded again.
-    #[must_use]
-    pub fn with_latest_revision(self) -> Self {
-        let revision = self.plan.latest_equivalent_revision();
-        Self { plan: self.plan.with_revision(revision), ..self }
+    /// Whether it was recorded under earlier rules of the simulation. It runs under the current
+    /// ones, so its run may differ.
+    pub fn is_outdated(&self) -> bool {
+        self.is_outdated
     }
 
     /// The text of the replay, with `comment` above it.
@@ -331,11 +326,11 @@ impl FromStr for Replay {
             let error = |problem: String| ReplayError::Line { line: number + 1, problem };
             let trimmed = line.trim();
             if let Some(json) = trimmed.strip_prefix("plan ") {
-                read_once::<Plan>("plan", json, number + 1, &mut plan)?;
+                read_once("plan", json, stored::plan, number + 1, &mut plan)?;
             } else if let Some(json) = trimmed.strip_prefix("origin ") {
-                read_once("origin", json, number + 1, &mut origin)?;
+                read_once("origin", json, stored::plan, number + 1, &mut origin)?;
             } else if let Some(json) = trimmed.strip_prefix("search ") {
-                read_once("search", json, number + 1, &mut search)?;
+                read_once("search", json, serde_json::from_value, number + 1, &mut search)?;
             } else if let Some(name) = trimmed.strip_prefix("architecture ") {
                 if architecture.replace(name.trim()).is_some() {
                     return Err(error("a second architecture; a replay can have only one".into()));
@@ -386,14 +381,16 @@ fn json_line(name: &str, value: &impl Serialize) -> String {
 }
 
 /// Parses the JSON of a line that may occur only once, and stores it with the line's number.
-fn read_once<T: DeserializeOwned>(
+fn read_once<T>(
     name: &str,
     json: &str,
+    read: fn(serde_json::Value) -> serde_json::Result<T>,
     line: usize,
     slot: &mut Option<(usize, T)>,
 ) -> Result<(), ReplayError> {
     let error = |problem| ReplayError::Line { line, problem };
     let value = serde_json::from_str(json)
+        .and_then(read)
         .map_err(|cause| error(format!("the {name} can't be read: {cause}")))?;
     match slot.replace((line, value)) {
         Some(_) => Err(error(format!("a second {name}; a replay can have only one"))),

@@ -176,7 +176,7 @@ impl Tracker {
 
     /// A tracker for captured traffic, which it must read from the start.
     pub(crate) fn of_capture(secrets: Secrets) -> Self {
-        Self { decoder: Decoder::new(true), secrets, ..Self::default() }
+        Self { decoder: Decoder::framing(), secrets, ..Self::default() }
     }
 
     /// The last request on a connection, or its reply.

@@ -30,7 +30,7 @@ use super::nemeses::{self, Nemesis};
 use super::obstacles::Obstacles;
 use super::requests::{Decoder, RequestLog};
 use super::test_host::TestHost;
-use crate::plan::{Behavior, Plan};
+use crate::plan::Plan;
 use crate::workloads::Workload;
 use crate::workloads::challenge::allows_stale_commits;
 use crate::workloads::clients::{DEFAULT_TIMEOUT, is_timeout};
@@ -116,8 +116,7 @@ impl<'a> Runner<'a> {
         signal: &'a AtomicUsize,
     ) -> Self {
         // A limit of the user's replaces the whole default, and Maelstrom has none.
-        let has_default_limit = plan.message_limit.is_none() && mode == Mode::Strict;
-        if has_default_limit && plan.has(Behavior::LIMITED_COPIES) {
+        if plan.message_limit.is_none() && mode == Mode::Strict {
             world.limit_copies();
         }
         let workload = plan.workload(mode);
@@ -277,9 +276,7 @@ impl<'a> Runner<'a> {
     fn finish(&mut self) -> Result<(), Stop> {
         let Some(mut generator) = self.workload.final_generator.take() else { return Ok(()) };
         // Late messages could fail the final reads of a correct node.
-        if self.plan.has(Behavior::BOUNDED_FINAL_LATENCY) {
-            self.world.end_long_tail();
-        }
+        self.world.end_long_tail();
         if allows_stale_commits(self.plan) {
             self.world.end_stale_reads();
         }
@@ -287,9 +284,7 @@ impl<'a> Runner<'a> {
         self.idle_for(self.plan.recovery, &mut generator)?;
         self.has_waited = true;
         // A replay has not used the stream of the other operations.
-        if self.plan.has(Behavior::FINAL_RANDOM_STREAM) {
-            self.clients.random = Random::derive(self.plan.seed, "final operations");
-        }
+        self.clients.random = Random::derive(self.plan.seed, "final operations");
         self.requests.iter_mut().for_each(RequestLog::stop);
         self.observer.event(&Event::Finishing);
         self.operate(&mut generator)?;
@@ -331,10 +326,7 @@ impl<'a> Runner<'a> {
         if is_spent || has_read_data || self.stop_at.is_some_and(|at| at <= self.elapsed()) {
             return Err(Stop::Early(Ending::Interrupted { signal: 0 }));
         }
-        let has_failed = match self.plan.has(Behavior::DEFERRED_FAIL_FAST) {
-            true => self.failing_at.is_some_and(|at| at <= self.world.now()),
-            false => self.plan.fail_fast && self.observer.has_failed(),
-        };
+        let has_failed = self.failing_at.is_some_and(|at| at <= self.world.now());
         // In real time, each request to a dead node would cost a timeout, and change no verdict.
         let has_dead_node = self.is_in_real_time() && !self.exits.is_empty();
         let is_decided = has_failed || has_dead_node && self.observer.has_failed();
@@ -366,10 +358,7 @@ impl<'a> Runner<'a> {
             }
             self.clients.free.give_back(thread);
         }
-        if self.plan.has(Behavior::DEFERRED_FAIL_FAST)
-            && self.plan.fail_fast
-            && self.observer.has_failed()
-        {
+        if self.plan.fail_fast && self.observer.has_failed() {
             self.failing_at.get_or_insert(self.world.now() + nemeses::REACTION_TIME);
         }
         self.observer.turn(&self.world, self.elapsed());
@@ -388,9 +377,6 @@ impl<'a> Runner<'a> {
         until = until.min(self.failing_at.unwrap_or(Time::MAX));
         if self.cancel.is_some() && self.is_in_real_time() {
             until = until.min(self.world.now() + CANCEL_INTERVAL);
-        }
-        if let Some(test) = &mut self.test {
-            test.await_restart(&mut self.world, |world| self.cluster.is_restarting(world));
         }
         let stop = self.stop_at.filter(|at| *at > self.elapsed()).map(|at| self.in_world(at));
         let restart = self.cluster.next_restart();
@@ -439,17 +425,12 @@ impl<'a> Runner<'a> {
     }
 
     fn heal(&mut self) -> Result<(), RunError> {
-        let mut unrecorded = Vec::new();
         while let Some(step) = self.nemesis.stop(self.elapsed(), &mut self.world, &mut self.cluster)
         {
             // A replay records the end of each fault before it ends the next.
-            if self.plan.has(Behavior::ORDERED_HEALING) {
-                self.record_step(step)?;
-            } else {
-                unrecorded.push(step);
-            }
+            self.record_step(step)?;
         }
-        unrecorded.into_iter().try_for_each(|step| self.record_step(step))
+        Ok(())
     }
 
     fn is_in_real_time(&self) -> bool {

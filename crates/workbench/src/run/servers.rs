@@ -11,7 +11,8 @@
 //! launcher without servers. It replies with `NAME_ok`, or with an error that quotes the task's
 //! output.
 //!
-//! Before the first run, [`check`] validates the file, and [`prepare`] runs its `prepare` commands.
+//! Before the first run, [`check`] validates the file, and `preparation` runs its `prepare`
+//! commands.
 //!
 //! - `command`: a command of the file, resolved for one node;
 //! - `folders`: what a host shares with the real machine;
@@ -44,7 +45,7 @@ pub use self::folders::UNPRIVILEGED_ID;
 pub use self::logs::Announcement;
 pub(crate) use self::logs::LAUNCHER_PREFIX;
 use self::logs::Logs;
-pub use self::preparation::{PrepareError, prepare, prepare_at};
+pub use self::preparation::PrepareError;
 pub(crate) use self::readiness::{Progress, Readiness};
 use crate::plan::ClusterFile;
 use crate::plan::cluster_file::TEST;
@@ -93,8 +94,6 @@ pub(crate) struct Servers {
     masked: Secrets,
     /// Whether all roles have become ready. Later starts are not awaited.
     pub(crate) are_ready: bool,
-    /// Whether the run has a deploy. Otherwise a launcher without tasks need not watch its input.
-    pub(crate) has_deploys: bool,
 }
 
 impl Servers {
@@ -108,9 +107,7 @@ impl Servers {
             .map_err(|mistake| spawn_error(&nodes[0], file, &mistake))?;
         let surroundings = world.surroundings();
         (surroundings.secrets, surroundings.aliases) = (servers.secrets(), servers.role_names());
-        if surroundings.is_refined {
-            servers.masked.clone_from(&surroundings.secrets);
-        }
+        servers.masked.clone_from(&surroundings.secrets);
         Ok(servers)
     }
 
@@ -134,16 +131,9 @@ impl Servers {
         Ok(())
     }
 
-    /// Connects its hosts. With `has_localhost`, the test reaches every port at `localhost`.
-    pub(crate) fn enable_tcp(
-        &self,
-        mut options: TcpOptions,
-        has_localhost: bool,
-        world: &mut World,
-    ) {
-        if let Driver::Test(test) = &self.definition.driver
-            && has_localhost
-        {
+    /// Connects its hosts. The test reaches every port at `localhost`.
+    pub(crate) fn enable_tcp(&self, mut options: TcpOptions, world: &mut World) {
+        if let Driver::Test(test) = &self.definition.driver {
             (options.test, options.localhost) = (Some(TEST.into()), test.localhost.clone());
         }
         world.enable_tcp(options);
@@ -212,7 +202,6 @@ impl Servers {
             logs,
             masked: Secrets::default(),
             are_ready: false,
-            has_deploys: false,
         })
     }
 
@@ -229,7 +218,7 @@ impl Servers {
                 .map_err(|mistake| spawn_error(node, &self.file, &mistake))?;
         for command in &mut commands {
             command.probe.take_if(|_| self.are_ready);
-            command.is_deployed = self.has_deploys;
+            command.is_deployed = true;
             if command.timeout.is_some() {
                 command.secrets.clone_from(&self.masked);
             }

@@ -3,7 +3,6 @@
 //! - `record`: the result;
 //! - `contact`: what happens to the test's requests; `traffic`: to those of one case;
 //! - `cases`: the runner's report, joined with that traffic; `spans`: the order of its cases;
-//! - `released`: the reasons in the histories of earlier versions;
 //! - `restraint` and `hold`: what experiments do to the test; `digest`: whether they repeat a run.
 
 mod cases;
@@ -11,7 +10,6 @@ mod contact;
 mod digest;
 mod hold;
 mod record;
-mod released;
 mod restraint;
 #[cfg(test)]
 pub(crate) mod samples;
@@ -39,10 +37,10 @@ use crate::plan::cases::Reason;
 use crate::plan::cluster_file::definition::TestOptions;
 use crate::plan::suite::{SuiteEnd, SuiteReport};
 use crate::plan::test::TestPlan;
-use crate::plan::{Behavior, Kind, Plan};
+use crate::plan::{Kind, Plan};
 use crate::run::obstacles::Obstacles;
 use crate::workloads::test_program::completion::failures_entry;
-use crate::workloads::test_program::{CLOSED_PORT, MENTIONS_CONTAINERS, OBSTACLES};
+use crate::workloads::test_program::{MENTIONS_CONTAINERS, OBSTACLES};
 
 pub(super) struct TestHost {
     contact: Rc<RefCell<Contact>>,
@@ -53,14 +51,9 @@ pub(super) struct TestHost {
     /// executions complete.
     reports: Rc<RefCell<VecDeque<(SuiteReport, Time)>>>,
     rules: TestPlan,
-    /// `None` if the plan judges each execution as a whole.
-    options: Option<TestOptions>,
-    /// Whether its history has the reasons of failures, as in earlier versions.
-    records_reasons: bool,
+    options: TestOptions,
     /// `None` if the plan has faults.
     obstacles: Option<Obstacles>,
-    /// Whether its history has the test's closed ports, as in earlier versions.
-    records_closed_ports: bool,
     origin: Time,
     /// The executions in progress.
     open: BTreeMap<Process, Execution>,
@@ -93,10 +86,8 @@ impl TestHost {
             holds: Holds::new(plan, world.now()),
             reports: Rc::default(),
             rules: plan.test_rules.clone(),
-            options: plan.has_cases().then(|| plan.test_options()),
-            records_reasons: !plan.has(Behavior::RULINGS_AS_FACTS),
+            options: plan.test_options(),
             obstacles,
-            records_closed_ports: !plan.has(Behavior::OBSTACLES),
             origin: world.now(),
             open: BTreeMap::new(),
             started: 0,
@@ -106,8 +97,6 @@ impl TestHost {
             healed_at: None,
             record: TestRecord::default(),
         };
-        host.contact.borrow_mut().has_cases = plan.has_cases();
-        host.contact.borrow_mut().is_framing = plan.has(Behavior::FRAMED_REQUESTS);
         let (reports, mut in_flight) = (Rc::clone(&host.reports), BTreeMap::new());
         world.watch(move |message| match message.end {
             _ if *message.src != name => {}
@@ -137,17 +126,6 @@ impl TestHost {
         self.holds.act(world);
     }
 
-    /// In the replay of a batch, holds the test while a server restarts. Call it before each turn.
-    pub(super) fn await_restart(
-        &mut self,
-        world: &mut World,
-        is_restarting: impl FnOnce(&World) -> bool,
-    ) {
-        if self.rules.earlier.has_fault_per_case {
-            self.holds.await_restart(is_restarting(world), world);
-        }
-    }
-
     /// Processes an entry of the history. To a failed execution, it adds what happened to its
     /// requests and its cases. `is_calm` says that no fault is active. Returns the failures that
     /// need a ruling.
@@ -171,12 +149,6 @@ impl TestHost {
             if !entry.is_ok() {
                 let start = self.origin + execution.start;
                 entry.extra.push(self.contact.borrow().requests(start, now).to_entry());
-                if let Some((at, port)) = world.last_localhost_refusal()
-                    && at >= start
-                    && self.records_closed_ports
-                {
-                    entry.extra.push((CLOSED_PORT.into(), u64::from(port).into()));
-                }
             }
             failures = self.add_cases(entry, execution, now);
             if !entry.is_ok() {
@@ -229,7 +201,6 @@ impl TestHost {
     ) -> Vec<CaseFailure> {
         let reply = self.reports.borrow_mut().pop_front();
         let (ref report, reported_at) = reply.unwrap_or((SuiteReport::default(), now));
-        let Some(options) = &self.options else { return Vec::new() };
         let holds = &self.holds;
         let traffic = ExecutionTraffic {
             contact: &self.contact.borrow(),
@@ -256,10 +227,7 @@ impl TestHost {
 
         let mut failures = Vec::new();
         for failure in cases.iter_mut().flat_map(|case| &mut case.failures) {
-            failure.result.set_text(&failure.text, &options.directory);
-            if self.records_reasons {
-                failure.result.reason = failure.screen(&self.rules, options);
-            }
+            failure.result.set_text(&failure.text, &self.options.directory);
             failures.push(failure.clone());
         }
         if !failures.is_empty() {

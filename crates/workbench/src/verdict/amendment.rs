@@ -32,7 +32,7 @@ impl Conclusion {
     }
 
     /// Adds a reason why the run may have passed only by chance.
-    pub(crate) fn add_doubt(&mut self, plan: &Plan, reason: String) {
+    pub fn add_doubt(&mut self, plan: &Plan, reason: String) {
         let results = Value::record([("error", Value::string(&reason))]);
         let findings = vec![Finding::new(reason, [])];
         self.facts.checks.push(Check::new(Part::VirtualTime, Validity::Unknown, findings));

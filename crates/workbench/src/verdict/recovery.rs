@@ -25,7 +25,7 @@ use self::outages::WriteOutages;
 use self::starts::StuckStart;
 use super::phase::Phase;
 use super::run_facts::is_local;
-use crate::plan::{Behavior, KillStorage, Plan};
+use crate::plan::{KillStorage, Plan};
 use crate::run::account::Account;
 use crate::text::{count, excerpt, grouped};
 use crate::workloads::clients::{Relay, ReplyLog, is_timeout};
@@ -199,7 +199,6 @@ impl Recovery {
         let failed = self.counted.timed_out + self.counted.errors;
         // A shrink may remove the last operations, so the calm period alone proves no wait.
         let has_waited = match phase.fault_changed_at {
-            Some(_) if is_required && !plan.has(Behavior::FULL_RECOVERY_TIME) => true,
             Some(_) => self.is_past_recovery(phase, self.counted.last_failure_ns),
             None => is_required,
         };

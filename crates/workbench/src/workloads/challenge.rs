@@ -10,7 +10,6 @@ use std::time::Duration;
 use glomers_node::Time;
 
 use super::prelude::*;
-use crate::plan::Behavior;
 
 pub(super) const CHECKS: Setting = Setting {
     name: "checks",
@@ -43,7 +42,7 @@ pub(crate) fn is_checked(plan: &Plan) -> bool {
 /// A stale offset and a lost commit look the same to a client. So `seq-kv` stops returning stale
 /// values when the load ends, and only what is still wrong in the final reads is a violation.
 pub(crate) fn allows_stale_commits(plan: &Plan) -> bool {
-    plan.workload == "kafka" && is_checked(plan) && plan.has(Behavior::STALE_COMMITS)
+    plan.workload == "kafka" && is_checked(plan)
 }
 
 /// The function and the argument of an operation that reads these keys.

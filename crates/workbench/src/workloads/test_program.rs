@@ -3,7 +3,7 @@
 
 mod checker;
 pub(crate) mod completion;
-mod released;
+mod without_cases;
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -14,18 +14,17 @@ use glomers_node::Time;
 use serde_json::json;
 
 pub(crate) use self::checker::{
-    ALLOWED_FAILURES, CLOSED_PORT, Executions, MENTIONS_CONTAINERS, OBSTACLES, Rulings,
-    grouped_messages, outcome, whole,
+    ALLOWED_FAILURES, Executions, MENTIONS_CONTAINERS, OBSTACLES, Rulings, grouped_messages,
+    outcome, whole,
 };
 pub use self::checker::{CONTAINER_ADVICE, checker_with_rulings};
-use self::completion::{RETRIED, is_retried};
-use self::released::{ALLOWED_TO_FAIL, LISTED};
+use self::completion::{ALLOWED_TO_FAIL, RETRIED, is_retried};
 use super::prelude::*;
-use crate::plan::cases::{CaseRequest, CaseVerdict};
+use crate::plan::PlannedOperation;
+use crate::plan::cases::CaseRequest;
 use crate::plan::cluster_file::TEST;
 use crate::plan::cluster_file::definition::{self, TestOptions};
 use crate::plan::test::{self, Hold, TestPlan};
-use crate::plan::{Behavior, PlannedOperation};
 
 pub(super) static DEFINITION: Definition = Definition {
     name: TEST,
@@ -48,7 +47,7 @@ const RUN: Rpc = Rpc {
 const CHECK: Rpc =
     Rpc { name: definition::CHECK, doc: "Executes the check.", reply_name: "check_ok", ..RUN };
 
-/// Since revision 6, the launcher reports the cases.
+/// [`RUN`] with the launcher's report of the cases.
 const RUN_CASES: Rpc = Rpc {
     reply: &[
         Field { name: "cases", shape: Shape::Any },
@@ -60,8 +59,6 @@ const RUN_CASES: Rpc = Rpc {
 
 /// How much longer than the test's timeout a client waits for the launcher, which enforces it.
 const REPLY_MARGIN: Duration = Duration::from_secs(1);
-/// The launcher's clock stands still while an execution waits for restarts.
-const MAX_HOLDS: Duration = Duration::from_secs(3_600);
 
 /// How often a sweep tries the execution after recovery, and how long it waits in between.
 const FINAL_TRIES: u32 = 12;
@@ -117,7 +114,7 @@ fn build(plan: &Plan) -> Workload {
     };
     let is_unchecked = rules.ending == test::Ending::Nothing
         || rules.ending == test::Ending::Check && !options.has_check;
-    let launcher = Launcher { options, rules: plan.test_rules.clone(), revision: plan.revision };
+    let launcher = Launcher { options, rules: plan.test_rules.clone() };
     let workload = Workload::new(runs, launcher);
     if is_unchecked { workload } else { workload.ending_with(ending) }
 }
@@ -190,7 +187,6 @@ impl Generator for Ending {
 struct Launcher {
     options: TestOptions,
     rules: TestPlan,
-    revision: u32,
 }
 
 impl Client for Launcher {
@@ -199,15 +195,13 @@ impl Client for Launcher {
     }
 
     fn invoke(&self, connection: Connection, mut operation: Operation) -> Completion {
-        let (options, revision) = (self.options.clone(), self.revision);
+        let options = &self.options;
         let is_run = operation.f == RUN.name;
-        let allowance = (options.allows_failure
-            && (is_run || Behavior::CHECK_ALLOWED_TO_FAIL.is_in(revision)))
-        .then_some(ALLOWED_TO_FAIL);
+        let allowance = options.allows_failure.then_some(ALLOWED_TO_FAIL);
         let keys = completion::keys(&self.rules).chain(allowance);
         operation.extra.extend(keys.map(|key| (key.into(), true.into())));
 
-        let TestPlan { scope, intervention, earlier, .. } = &self.rules;
+        let TestPlan { scope, intervention, .. } = &self.rules;
         let request = CaseRequest {
             only: scope.executed().case().cloned(),
             results: options.results.clone(),
@@ -218,26 +212,14 @@ impl Client for Launcher {
         if let Some(hold) = intervention.hold.as_ref().and_then(Hold::period) {
             timeout = timeout.saturating_add(hold.end.saturating_sub(hold.start));
         }
-        if earlier.has_fault_per_case {
-            timeout = timeout.saturating_add(MAX_HOLDS);
-        }
         Box::pin(async move {
-            let (rpc, body) = match is_run {
-                true if Behavior::TEST_CASES.is_in(revision) => {
-                    (&RUN_CASES, json!({ "cases": request }))
-                }
-                true => (&RUN, json!({})),
-                false => (&CHECK, json!({})),
+            let (rpc, body) = if is_run {
+                (&RUN_CASES, json!({ "cases": request }))
+            } else {
+                (&CHECK, json!({}))
             };
             let reply = connection.call(rpc, &body, timeout).await;
-            let mut completion = complete(operation, reply.map(|_| Value::Nil), false);
-            if !Behavior::TEST_CASES.is_in(revision)
-                && !completion.is_ok()
-                && options.accepts(&whole(&completion), CaseVerdict::Wrong)
-            {
-                completion.extra.push((LISTED.into(), true.into()));
-            }
-            completion
+            complete(operation, reply.map(|_| Value::Nil), false)
         })
     }
 }

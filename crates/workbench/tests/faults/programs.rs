@@ -81,8 +81,6 @@ fn a_kill_on_a_trigger_falls_between_a_reply_and_its_sync() {
     assert_verdict(&early, Validity::Invalid);
     assert_verdict(&run("none", plan("g-set", script)), Validity::Valid);
     assert_verdict(&run("early", plan("g-set", early.conclusion.faults.text())), Validity::Invalid);
-    // Stored plans keep their instant syncs.
-    assert_verdict(&run("early", Plan { revision: 1, ..plan("g-set", script) }), Validity::Valid);
 }
 
 #[test]

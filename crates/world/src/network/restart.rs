@@ -4,31 +4,15 @@
 //! arrival, as datagrams do. Clients and services talk to one process, as over a connection, so
 //! their messages are lost with it.
 
-use super::{Arrival, Network, Presence};
+use super::{Arrival, Network};
 use crate::ids::{HostIndex, HostRole};
 
-/// How nodes start and restart.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Startup {
-    /// A program starts at the instant at which it is added, and its monotonic clock always starts
-    /// at the same reading. Messages in flight to a killed node reach its successor.
-    Simultaneous,
-    /// As on a real machine. Programs under virtual time start 1 to 2 ms apart, and share clocks
-    /// whose readings depend on the seed, so generators that are seeded from a clock differ. Of the
-    /// messages in flight to a killed node, only those from its peers reach its successor.
-    Staggered,
-}
-
 impl Network {
-    /// The host at which a message arrives. If that host is dead, the message is dropped.
+    /// The host at which a message arrives. If that host is dead, the message is dropped. Of the
+    /// messages in flight to a killed node, only those from its peers reach its successor.
     pub(super) fn current_receiver(&self, arrival: &Arrival) -> HostIndex {
         let (src, dest) = (self.endpoints.get(arrival.src), self.endpoints.get(arrival.dest));
-        let reaches_successor = match self.options.startup {
-            // The client that sends init is removed when its node is killed.
-            Startup::Simultaneous => src.presence != Presence::Removed,
-            Startup::Staggered => src.role == HostRole::Node && src.first != dest.first,
-        };
+        let reaches_successor = src.role == HostRole::Node && src.first != dest.first;
         if reaches_successor { self.endpoints.current_host_named(dest.host) } else { dest.host }
     }
 
@@ -37,9 +21,6 @@ impl Network {
     pub(super) fn reply_target(&self, named: HostIndex, requester: Option<HostIndex>) -> HostIndex {
         let has_that_name =
             |host: &HostIndex| self.endpoints.get(*host).first == self.endpoints.get(named).first;
-        match self.options.startup {
-            Startup::Simultaneous => named,
-            Startup::Staggered => requester.filter(has_that_name).unwrap_or(named),
-        }
+        requester.filter(has_that_name).unwrap_or(named)
     }
 }

@@ -70,7 +70,6 @@ impl Driver {
             links: LinkOrder::Unordered,
             max_scheduling_delay: Duration::ZERO,
             arrives_at_once: false,
-            startup: Startup::Simultaneous,
             in_flight_limit_bytes: 1000,
         };
         let mut network = Network::new(options, PlanningOrder::default());

@@ -26,12 +26,11 @@ const QUESTIONS: [(&str, [&str; 2]); 3] = [
 ];
 
 /// The interpreter of a script that begins with `#!/usr/bin/env python3` or the like, if `search`,
-/// a value of `PATH`, leads to a shim. With `None`, the script is executed as usual. Older
-/// recordings ask only for Python, and not for `any` interpreter.
-pub(crate) fn interpreter_behind_shim(script: &Path, search: &OsStr, any: bool) -> Option<PathBuf> {
+/// a value of `PATH`, leads to a shim. With `None`, the script is executed as usual.
+pub(crate) fn interpreter_behind_shim(script: &Path, search: &OsStr) -> Option<PathBuf> {
     let start = first_bytes(script).filter(|_| which(script).is_ok())?;
     let line = start.strip_prefix(b"#!/usr/bin/env ")?.split(|byte| *byte == b'\n').next()?;
-    let name = str::from_utf8(line).ok().filter(|name| any || name.starts_with("python"))?;
+    let name = str::from_utf8(line).ok()?;
     let directory = script.parent()?;
     behind_shim(&which_in(name, Some(search), directory).ok()?, directory)
 }
@@ -94,8 +93,7 @@ mod tests {
         write_script(&path("shims/python3"), "#!/bin/sh\necho >>calls\necho /bin/sh\n");
         write_script(&path("project/node.py"), "#!/usr/bin/env python3\n");
         for _ in 0..2 {
-            let found =
-                interpreter_behind_shim(&path("project/node.py"), path("shims").as_ref(), true);
+            let found = interpreter_behind_shim(&path("project/node.py"), path("shims").as_ref());
             assert_eq!(found, Some("/bin/sh".into()));
         }
         assert_eq!(fs::read_to_string(path("project/calls")).unwrap(), "\n");
@@ -109,10 +107,7 @@ mod tests {
         write_script(&path("bin/python3"), "#!/bin/sh\necho /bin/sh\n");
         write_script(&path("shims/python3"), "#!/bin/sh\necho /bin/sh\nexit 1\n");
         for search in ["bin", "shims"] {
-            assert_eq!(
-                interpreter_behind_shim(&path("node.py"), path(search).as_ref(), true),
-                None
-            );
+            assert_eq!(interpreter_behind_shim(&path("node.py"), path(search).as_ref()), None);
         }
     }
 }

@@ -10,7 +10,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use glomers_lockstep::Process;
 use glomers_lockstep::internal::host::Miss;
 use glomers_lockstep::net::{ConnectionError, ConnectionId, Datagram, Port, ServedPorts};
-use glomers_node::{NodeId, Time};
+use glomers_node::NodeId;
 use glomers_protocol::text::list;
 
 use super::machines::MachineIndex;
@@ -41,8 +41,6 @@ pub(crate) struct Localhost {
     published: BTreeMap<Port, MachineIndex>,
     /// The real source and destination of the datagrams that were sent to `localhost`.
     flows: BTreeSet<(SocketAddrV4, SocketAddrV4)>,
-    /// The last connection to a port that no machine had served.
-    pub(crate) last_refusal: Option<(Time, u16)>,
 }
 
 /// Traffic that has no machine to go to.
@@ -165,7 +163,6 @@ impl Stack<'_> {
             }
             (None, []) => {
                 if let (Port::Tcp(port), []) = (port, &unreachable[..]) {
-                    self.transport.localhost.last_refusal = Some((self.now, port));
                     self.record_miss(test, Miss::ClosedPort(port));
                 }
                 unreachable.first().map(|&(index, _)| index)

@@ -45,7 +45,7 @@ fn address(model: MachineModel, subnet: u8, index: usize) -> Option<Ipv4Addr> {
     let last = u8::try_from(index).ok().filter(|_| index < MAX_TCP_NODES)?;
     Some(match model {
         MachineModel::Container => Ipv4Addr::new(10, 77, subnet, last + 1),
-        MachineModel::Shared | MachineModel::Private => Ipv4Addr::new(127, 0, subnet, last),
+        MachineModel::Private => Ipv4Addr::new(127, 0, subnet, last),
     })
 }
 

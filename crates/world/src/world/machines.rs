@@ -40,12 +40,6 @@ impl World {
         self.transport.get_or_insert_with(|| Box::new(Transport::new(&options, model, random)));
     }
 
-    /// The time and the port of the test's last connection to `localhost` that was refused because
-    /// no host had listened on that port.
-    pub fn last_localhost_refusal(&self) -> Option<(Time, u16)> {
-        self.transport.as_ref()?.localhost.last_refusal
-    }
-
     /// Like [`add_lockstep`](Self::add_lockstep), for a node that consists of ordinary servers
     /// and knows nothing about messages. Both its stdout and its stderr go to its log. It inherits
     /// only the variables `PATH`, `HOME`, `LD_LIBRARY_PATH` and `JAVA_HOME`, and its `LANG` is

@@ -15,7 +15,7 @@ use crate::journal::WireEntry;
 use crate::lockstep::{Launch, Purpose, Surroundings, is_power_failure, start_in_lockstep};
 use crate::machine::MachineModel;
 use crate::model_limit::{Deviation, ModelLimit};
-use crate::network::{Arrival, DropReason, EndpointKind, Presence, Startup, Trace};
+use crate::network::{Arrival, DropReason, EndpointKind, Presence, Trace};
 use crate::note::NoteKind;
 use crate::process::RealProcess;
 use crate::program::{
@@ -31,10 +31,10 @@ const CLOSED_STREAM_GRACE: Duration = Duration::from_millis(200);
 /// How long programs under virtual time take to notice data sent over the machine's own network,
 /// bypassing the world's, or a change in a volume.
 const LOCAL_NETWORK_LATENCY: Duration = Duration::from_micros(50);
-/// With [`Startup::Staggered`], programs start at least this far apart, so that their start times
-/// differ even in milliseconds. Each waits up to this much longer, at random.
+/// Staggered starts are at least this far apart, so that they differ even in milliseconds. Each
+/// waits up to this much longer, at random.
 const START_GAP_NS: u64 = 1_000_000;
-/// With [`Startup::Staggered`], the clocks of all programs are ahead by up to this much, at random.
+/// With staggered starts, the clocks of all programs are ahead by up to this much, at random.
 const MAX_CLOCK_OFFSET_NS: u64 = 3_600_000_000_000;
 
 /// The state that a world keeps about all its programs.
@@ -83,7 +83,7 @@ impl World {
     }
 
     /// Starts a program and adds it as a node that runs in lock step with the virtual clock. It
-    /// starts running in the next turn, or a little later with [`Startup::Staggered`].
+    /// starts running in the next turn, or a little later if starts are staggered.
     ///
     /// `kill_loss` says what the files in its directory lose on a kill. If they lose everything,
     /// the caller restarts the node in another directory.
@@ -115,12 +115,11 @@ impl World {
             Purpose::Test if surroundings.keeps_seed_of_test => seed,
             _ => seed.wrapping_add(surroundings.seed_offset),
         };
-        let (starts_at, clock_offset_ns) = match self.options.startup {
-            Startup::Simultaneous => (self.clock.now(), None),
-            Startup::Staggered => (
-                self.staggered_start(&id, starts),
-                Some(self.random("clock offset").below(MAX_CLOCK_OFFSET_NS)),
-            ),
+        let (starts_at, clock_offset_ns) = if self.options.staggers_starts {
+            let starts_at = self.staggered_start(&id, starts);
+            (starts_at, Some(self.random("clock offset").below(MAX_CLOCK_OFFSET_NS)))
+        } else {
+            (self.clock.now(), None)
         };
         let launch = Launch {
             seed,

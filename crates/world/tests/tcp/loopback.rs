@@ -7,7 +7,6 @@ use super::machines::Machines;
 use crate::cluster::in_lockstep;
 
 fn start_test(machines: &mut Machines, commands: &str) -> HostIndex {
-    machines.world.surroundings().features.exposes_loopback = true;
     let spec = machines.spec("n1", commands);
     machines.world.add_test_machine("n1".into(), &spec).expect("the peer starts")
 }
@@ -37,19 +36,15 @@ fn the_world_sees_them_and_the_program_sees_its_own_addresses() {
 }
 
 #[test]
-fn those_of_a_server_and_of_an_older_test_stay_within_their_machines() {
+fn those_of_a_server_stay_within_its_machine() {
     in_lockstep(|| {
         let commands = "listen 80 connect 127.0.0.1 80 write 5 accept read 5";
         let mut machines = Machines::new();
-        let spec = machines.spec("n1", commands);
-        machines.world.add_test_machine("n1".into(), &spec).unwrap();
-        machines.world.surroundings().features.exposes_loopback = true;
         let spec = machines.spec("n0", commands);
         machines.world.add_machine("n0".into(), &spec, CrashLoss::Nothing).unwrap();
         machines.run_until(100);
 
         machines.assert_results("n0", "read", &[(0, "ok")]);
-        machines.assert_results("n1", "read", &[(0, "ok")]);
         assert_eq!(machines.events(), []);
     });
 }

@@ -153,9 +153,9 @@ pub(crate) struct PlanArguments {
     #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
     vary: Vec<(String, String)>,
 
-    /// Revision of the simulation's rules, for rerunning a test of an earlier version.
-    #[arg(long, value_name = "NUMBER", hide = true, default_value_t = Plan::REVISION)]
-    revision: u32,
+    /// Has no effect. Shared links of the playground may contain it.
+    #[arg(id = "revision", long = "revision", value_name = "NUMBER", hide = true)]
+    _revision: Option<u32>,
 
     #[command(flatten)]
     registered: RegisteredArguments,
@@ -289,7 +289,6 @@ impl PlanArguments {
             cpu_limit: self.limits.cpu_limit,
             date: self.date,
             varied: self.vary.iter().cloned().collect(),
-            revision: self.revision,
             ..workload_plan
         })
     }

@@ -69,16 +69,13 @@ impl RecordedArguments {
     /// The replay of the run, ready to execute, and its settings. Warns if it may differ from the
     /// recorded run.
     pub(super) fn load(&self, sources: &Sources) -> Result<(Replay, Settings), CliError> {
-        let (replay, settings) = self.load_as_recorded(sources)?;
+        let (replay, settings) = self.load_quietly(sources)?;
         Original::of(self, &replay, &settings.program).warn_of_changes();
-        Ok((replay.with_latest_revision(), settings))
+        Ok((replay, settings))
     }
 
-    /// Like [`load`](Self::load), without the warning and with the recorded revision.
-    pub(super) fn load_as_recorded(
-        &self,
-        sources: &Sources,
-    ) -> Result<(Replay, Settings), CliError> {
+    /// Like [`load`](Self::load), without the warning.
+    pub(super) fn load_quietly(&self, sources: &Sources) -> Result<(Replay, Settings), CliError> {
         let mut replay = self.replay()?;
         if self.bin.is_some() && replay.plan().host_kind().has_servers() {
             let reason = "it tests a cluster, so it takes --cluster instead of --bin";
@@ -198,17 +195,15 @@ impl RecordedArguments {
 
 /// Why a replay may differ from its recorded run, as the end of a sentence.
 pub(super) fn reason_to_differ(replay: &Replay, program: &NodeProgram) -> Option<String> {
-    let here = program.architecture(replay.plan())?;
-    let is_old = replay.plan().predates_corrections();
-    // The versions before the corrections had virtual time on only one architecture.
-    match replay.architecture().or(is_old.then_some("x86_64")) {
-        Some(recorded) if recorded != here => Some(format!(
+    match (replay.architecture(), program.architecture(replay.plan())) {
+        (Some(recorded), Some(here)) if recorded != here => Some(format!(
             "because the recording is from {}, and this machine is {here}",
             escape(recorded)
         )),
-        _ => is_old.then(|| {
-            "because virtual time has since been corrected to behave more like Linux".to_owned()
-        }),
+        _ if replay.is_outdated() => {
+            Some("because the recording is from an earlier version of Glomers".to_owned())
+        }
+        _ => None,
     }
 }
 

@@ -86,10 +86,9 @@ impl ReplayArguments {
         if regressions::has_tests(&self.recorded.path) {
             return regressions::run_all(&self.recorded, sources);
         }
-        let (replay, settings) = self.recorded.load_as_recorded(sources)?;
+        let (replay, settings) = self.recorded.load_quietly(sources)?;
         let original = Original::of(&self.recorded, &replay, &settings.program);
-        let replay = replay.with_latest_revision();
-        let report = settings.record(replay.checked())?;
+        let report = settings.record_doubting(replay.checked(), original.doubt())?;
         verdict::print(&report, Format::Human, verdict::Detail::Screen)?;
         original.compare(replay.checked(), &report);
         Ok(verdict::exit_status(&report))

@@ -144,7 +144,8 @@ impl TestArguments {
                 ..settings.request(&plan)
             };
             let logs = self.check_determinism.then(|| CallLogs::new(&plan)).transpose()?;
-            let hooks = Hooks { call_log: logs.as_ref().map(|logs| &logs.first), cancel: None };
+            let hooks =
+                Hooks { call_log: logs.as_ref().map(|logs| &logs.first), ..Hooks::default() };
             let report = run_on_terminal(&request, self.noise.quiet, hooks)?;
             results.add(&format!("{}, seed {}", report.workload, report.seed), &report);
             let is_last = number + 1 == self.test_count && !self.check_determinism;
@@ -206,7 +207,7 @@ fn rerun_and_compare(
     logs: CallLogs,
     format: Format,
 ) -> Result<ExitStatus, CliError> {
-    let hooks = Hooks { call_log: Some(&logs.second), cancel: None };
+    let hooks = Hooks { call_log: Some(&logs.second), ..Hooks::default() };
     let second = execution::run_with(request, &mut Terminal::quiet(request.plan), hooks)?;
     if let status @ ExitStatus::Interrupted { .. } = verdict::exit_status(&second) {
         return Ok(status);

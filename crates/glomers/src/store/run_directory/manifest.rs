@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use glomers_check::{Finding, Mode, RemarkKind};
+use glomers_check::{Finding, Mode};
 use glomers_workbench::plan::Plan;
 use glomers_workbench::run::Ending;
 use glomers_workbench::search::sweep::GENERATION;
@@ -12,7 +12,7 @@ use glomers_world::ClockKind;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{RunDirectory, StoreError, files, reading};
+use super::{RunDirectory, StoreError, files, reading, stored};
 use crate::platform::system;
 
 /// The format of `run.json` that this version writes. Files of format 1 have no format number and
@@ -179,7 +179,7 @@ impl RunFile {
             return Err(io::Error::new(io::ErrorKind::InvalidData, problem));
         }
         let mut run: Self = serde_json::from_value(run)?;
-        upgrade_findings(&mut run.headline, &mut run.findings);
+        stored::upgrade_findings(&mut run.headline, &mut run.findings);
         Ok(run)
     }
 
@@ -191,7 +191,7 @@ impl RunFile {
     pub(crate) fn read_json(directory: &Path) -> io::Result<serde_json::Value> {
         let text = reading::read_text(&directory.join(files::RUN), MAX_BYTES)?;
         let mut run = serde_json::from_str(&text)?;
-        upgrade_argv(&mut run);
+        stored::upgrade_run(&mut run);
         Ok(run)
     }
 
@@ -217,46 +217,6 @@ impl RunFile {
     pub(crate) fn write(&self, directory: &RunDirectory) -> Result<(), StoreError> {
         let text = serde_json::to_string_pretty(self).expect("a plan serializes to JSON");
         directory.write(files::RUN, text + "\n")
-    }
-}
-
-/// Adds the options that the command line of an earlier version needs to rerun the same test:
-///
-/// - `--txn`, if a kafka run sent transactions because of `--max-txn-length` alone;
-/// - `--revision`, if a run under virtual time has a plan of an earlier revision.
-fn upgrade_argv(run: &mut serde_json::Value) {
-    let plan = &run["plan"];
-    let length = plan["settings"]["max-txn-length"].as_str().and_then(|it| it.parse::<u64>().ok());
-    let has_transactions = plan["workload"] == "kafka" && length > Some(1);
-    let revision = plan["revision"].as_u64().unwrap_or(0);
-    let is_earlier = revision < Plan::REVISION.into() && run["clock"] == "virtual";
-    let Some(argv) = run.get_mut("argv").and_then(serde_json::Value::as_array_mut) else { return };
-    // The other commands take their plan from a stored run.
-    if !argv.get(1).is_some_and(|command| command == "test" || command == "sweep") {
-        return;
-    }
-    let added: [(bool, &[&str]); 2] =
-        [(has_transactions, &["--txn"]), (is_earlier, &["--revision", &revision.to_string()])];
-    for (is_needed, words) in added {
-        let end = argv.iter().position(|word| word == "--").unwrap_or(argv.len());
-        if is_needed && !argv[..end].iter().any(|word| word == words[0]) {
-            argv.splice(end..end, words.iter().map(|&word| word.into()));
-        }
-    }
-}
-
-/// Recovers [`Finding::limit`] and [`Finding::remark`] for runs that were stored without these
-/// fields. The wording of those runs can no longer change, so it is safe to rely on.
-pub(crate) fn upgrade_findings(headline: &mut Option<Finding>, findings: &mut [Finding]) {
-    let whole = headline.as_ref().map_or("", |headline| &headline.sentence);
-    for finding in findings.iter_mut().filter(|finding| finding.kind.is_none()) {
-        let details = whole.ends_with(&finding.sentence).then_some(RemarkKind::Details);
-        let log = finding.sentence.contains('\n').then_some(RemarkKind::Log);
-        finding.remark = finding.remark.or(details).or(log);
-    }
-    for finding in headline.iter_mut().chain(findings).filter(|finding| finding.limit.is_none()) {
-        let limit = finding.kind.as_ref().and_then(|kind| kind.strip_prefix("limit: "));
-        finding.limit = limit.map(str::to_owned);
     }
 }
 

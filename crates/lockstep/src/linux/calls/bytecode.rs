@@ -18,9 +18,8 @@ use crate::linux::state::request::Request;
 use crate::linux::state::tree::Tree;
 
 /// The executable of the calling process, if that is a Python whose bytecode is provided.
-pub(super) fn interpreter(tree: &Tree, request: &Request) -> Option<PathBuf> {
-    let link = tree.program.is_refined.then(|| format!("/proc/{}/exe", request.tid()))?;
-    let program = fs::read_link(link).ok()?;
+pub(super) fn interpreter(request: &Request) -> Option<PathBuf> {
+    let program = fs::read_link(format!("/proc/{}/exe", request.tid())).ok()?;
     program.file_name()?.as_encoded_bytes().starts_with(b"python").then_some(program)
 }
 
@@ -36,7 +35,7 @@ pub(super) fn provide(
     for source in module.sources() {
         used_files::add_read(&source);
     }
-    let Some(interpreter) = interpreter(tree, request) else { return Ok(None) };
+    let Some(interpreter) = interpreter(request) else { return Ok(None) };
     if !module.is_plain() {
         // Only its own tool can make it. A fresh checkout would not have it.
         let machine = tree.private_machine();

@@ -34,7 +34,7 @@ pub(super) fn list(tree: &mut Tree, request: &mut Request) -> Outcome {
         return Ok(Action::Return(0));
     }
     let Ok(directory) = Dir::read_from(&file) else { return Ok(Action::Execute) };
-    let has_bytecode = interpreter(tree, request).is_some();
+    let has_bytecode = interpreter(request).is_some();
     let machine = tree.machine.as_mut().expect("the call is trapped only on a private machine");
     let (seen, is_complete) = machine.paths.list(&real);
     if in_proc.is_none() && !machine.paths.is_own(&real) {
@@ -49,7 +49,7 @@ pub(super) fn list(tree: &mut Tree, request: &mut Request) -> Outcome {
             [b'.', ..] => path.join(CACHE_TAG).exists(),
             _ => name == bytecode::FOLDER.as_bytes(),
         };
-        tree.program.is_refined && is_result(&path) || has_bytecode && is_cache()
+        is_result(&path) || has_bytecode && is_cache()
     };
     let entry = |name: Vec<u8>, key: (u64, u64), mode: u32| {
         let own = machine.inodes.get(key);

@@ -60,7 +60,7 @@ pub(super) fn exec(tree: &mut Tree, request: &mut Request, argument: PathArgumen
         is_moved |= program.is_moved;
         words.splice(..0, line);
     }
-    if let Some(option) = java::option_for(&tree.program, as_path(&program.real)) {
+    if let Some(option) = java::option_for(as_path(&program.real)) {
         words.insert(1, option.into());
     } else if !is_moved {
         return Ok(Action::Exec);

@@ -50,7 +50,7 @@ pub(super) fn write(
         // Space that a file already has, as after `posix_fallocate`, can't run out.
         let (start, _) = write.position(&tree.tasks.copy(request, write.descriptor)?)?;
         let has_space = start.saturating_add(length) <= status.st_size as u64;
-        let error = if has_space && tree.program.is_refined { Errno::EIO } else { Errno::ENOSPC };
+        let error = if has_space { Errno::EIO } else { Errno::ENOSPC };
         return Err(error.into());
     }
     observe_write(tree, status);

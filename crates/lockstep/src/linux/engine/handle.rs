@@ -67,8 +67,8 @@ impl Tree {
         let mut tree = Tree {
             tasks,
             scheduler: Scheduler::new(seed, root, shared_cpu),
-            clock: Clock::new(program.unix_time_ns, program.is_refined),
-            counter: Counter::new(seed, program.features.has_ticking_counter),
+            clock: Clock::new(program.unix_time_ns),
+            counter: Counter::new(seed),
             page: program.has_clock_page.then(ClockPage::new).and_then(Result::ok),
             timers: Default::default(),
             futexes: Default::default(),

@@ -39,7 +39,7 @@ pub(super) fn run_until_idle(tree: &mut Tree) -> Result<(), StepError> {
         }
         check_budget(tree, None)?;
         tree.scheduler.epoch += u64::from(tree.streams.feed()?);
-        poll_sockets(tree, tree.program.is_refined && tree.scheduler.epoch == last_epoch)?;
+        poll_sockets(tree, tree.scheduler.epoch == last_epoch)?;
         // The kernel first: a thread that it resumes may write what another thread waits for.
         let has_news = check_blocked_threads(tree)?
             || poll_files(tree)

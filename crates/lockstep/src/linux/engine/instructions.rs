@@ -46,7 +46,7 @@ pub(super) fn emulate(
         instruction.emulate(tid, registers, tree.counter.read(tree.clock.monotonic_ns()))?;
         let is_probed =
             PROBED_READS.contains(&(reads.count % READS_PER_PERIOD)) && !reads.is_timing_work;
-        if is_probed && tree.program.features.has_ticking_counter {
+        if is_probed {
             return look_for_work(tree, id);
         }
     }

@@ -207,7 +207,7 @@ fn is_alone(tree: &Tree, id: Id) -> bool {
     tree.timers.deadline_ns().is_none()
         && !tree.signals.needs_check
         && !tree.signals.come_from_files
-        && !tree.watches_volumes()
+        && !tree.has_volumes()
         && others.all(|(_, thread)| {
             let waits_for_program = matches!(
                 thread.event(),

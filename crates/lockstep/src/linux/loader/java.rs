@@ -6,11 +6,8 @@
 
 use std::path::Path;
 
-use crate::program::Program;
-
 /// The option to insert before the arguments of an executable, if that is Java's launcher.
-pub(crate) fn option_for(program: &Program, executable: &Path) -> Option<&'static str> {
+pub(crate) fn option_for(executable: &Path) -> Option<&'static str> {
     let is_launcher = || executable.canonicalize().is_ok_and(|it| it.ends_with("bin/java"));
-    (program.features.awaits_java_compiler && executable.ends_with("java") && is_launcher())
-        .then_some("-Xbatch")
+    (executable.ends_with("java") && is_launcher()).then_some("-Xbatch")
 }

@@ -104,7 +104,7 @@ pub(crate) fn launch(program: &Program, filter: BpfProgram) -> Result<Launched, 
         file: c_string(file.as_os_str())?,
         arguments: Strings::new(
             std::iter::once(program.path.as_os_str())
-                .chain(super::java::option_for(program, &file).map(OsStr::new))
+                .chain(super::java::option_for(&file).map(OsStr::new))
                 .chain(program.arguments.iter().map(AsRef::as_ref)),
         )?,
         shell_arguments: Strings::new(

@@ -11,7 +11,8 @@ use nix::libc;
 /// The value of the monotonic clocks at virtual time 0. Some runtimes treat 0 as "not set".
 const MONOTONIC_AT_START_NS: u64 = 1_000_000_000_000;
 
-const FINE_CLOCKS: u64 = 1 << libc::CLOCK_REALTIME
+/// A bit for each clock that ticks when it is read.
+pub(crate) const FINE_CLOCKS: u64 = 1 << libc::CLOCK_REALTIME
     | 1 << libc::CLOCK_MONOTONIC
     | 1 << libc::CLOCK_MONOTONIC_RAW
     | 1 << libc::CLOCK_BOOTTIME
@@ -19,8 +20,6 @@ const FINE_CLOCKS: u64 = 1 << libc::CLOCK_REALTIME
 
 #[derive(Debug)]
 pub(crate) struct Clock {
-    /// A bit for each clock that ticks when it is read.
-    pub(crate) ticking: u64,
     /// The ticks of earlier steps.
     pub(crate) drift_ns: u64,
     /// Those of this step, unless the clock page counts them.
@@ -58,9 +57,8 @@ impl Deadline {
 }
 
 impl Clock {
-    pub(crate) fn new(unix_start_ns: u64, ticks: bool) -> Clock {
+    pub(crate) fn new(unix_start_ns: u64) -> Clock {
         Clock {
-            ticking: if ticks { FINE_CLOCKS } else { 0 },
             drift_ns: 0,
             ticks: AtomicU64::new(0),
             now_ns: 0,

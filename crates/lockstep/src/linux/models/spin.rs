@@ -173,7 +173,7 @@ pub(crate) struct Overtime {
 }
 
 impl Overtime {
-    pub(crate) const SHORTEST_WAIT_NS: u64 = 1_000;
+    const SHORTEST_WAIT_NS: u64 = 1_000;
     const LONGEST_WAIT_NS: u64 = 1_000_000;
 
     /// Adds a wait that begins now, and returns its length. It prolongs a long loop by at most 1%.

@@ -67,6 +67,6 @@ fn hosts(network: &Network) -> String {
 fn name_services(network: &Network, original: &str) -> String {
     let others = original.lines().filter(|line| !line.trim_start().starts_with('#'));
     let others = others.filter(|line| !line.trim_start().starts_with("hosts"));
-    let hosts = if network.asks_name_server { "hosts: files dns" } else { "hosts: files" };
+    let hosts = if network.is_container { "hosts: files dns" } else { "hosts: files" };
     others.chain([hosts]).flat_map(|line| [line, "\n"]).collect()
 }

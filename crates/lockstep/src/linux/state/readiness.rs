@@ -138,7 +138,7 @@ pub(crate) fn ready_threads(tree: &mut Tree, waiting: &[Id]) -> Vec<Id> {
 /// can't watch a signalfd for another process.
 pub(crate) fn register_long_waits(tree: &mut Tree, polled: &[Id]) {
     let is_worthwhile = polled.len() > MAX_POLLED_THREADS || tree.tasks.agenda.has_registrations();
-    if !tree.program.is_refined || tree.signals.read_from_files != 0 || !is_worthwhile {
+    if tree.signals.read_from_files != 0 || !is_worthwhile {
         return;
     }
     for &id in polled {

@@ -24,13 +24,13 @@ use crate::linux::kernel::affinity::SharedCpu;
 use crate::linux::kernel::ptrace::Signals;
 use crate::linux::kernel::{Id, sockets};
 use crate::linux::loader::clock_page::ClockPage;
-use crate::linux::models::clock::{Clock, Deadline};
+use crate::linux::models::clock::{Clock, Deadline, FINE_CLOCKS};
 use crate::linux::models::counter::Counter;
 use crate::linux::models::futexes::{Futexes, Word};
 use crate::linux::models::machine::PrivateMachine;
 use crate::linux::models::pipes::Pipes;
 use crate::linux::models::rng::{Rng, Stream};
-use crate::linux::models::spin::{Overtime, Workload};
+use crate::linux::models::spin::Workload;
 use crate::linux::models::storage::Storage;
 use crate::linux::models::timers::Timers;
 use crate::linux::net::stack::Stack;
@@ -263,9 +263,6 @@ impl Tree {
 
     /// The length of a wait that a thread begins now, although it has asked for none.
     pub(crate) fn overtime_ns(&mut self, id: Id) -> u64 {
-        if !self.program.features.has_growing_overtime {
-            return Overtime::SHORTEST_WAIT_NS;
-        }
         self.tasks.thread_mut(id).overtime.extend(self.clock.now_ns)
     }
 
@@ -307,7 +304,7 @@ impl Tree {
 
     /// Reads a clock for the program, exactly as the clock page would.
     pub(crate) fn read_clock(&self, clock: i32) -> nix::Result<u64> {
-        let is_ticking = self.clock.ticking.checked_shr(clock as u32).is_some_and(|it| it & 1 == 1);
+        let is_ticking = FINE_CLOCKS.checked_shr(clock as u32).is_some_and(|it| it & 1 == 1);
         let ticks = if is_ticking { self.ticks().fetch_add(1, Relaxed) } else { 0 };
         Ok(self.clock.read(clock)?.saturating_add(ticks))
     }
@@ -318,7 +315,7 @@ impl Tree {
 
     fn update_clock_page(&self) {
         if let Some(page) = &self.page {
-            page.set(self.clock.ticking, |clock| self.clock.read(clock).ok());
+            page.set(FINE_CLOCKS, |clock| self.clock.read(clock).ok());
         }
     }
 

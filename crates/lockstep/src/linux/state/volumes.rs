@@ -12,15 +12,14 @@ use crate::linux::kernel::Id;
 use crate::linux::models::machine::PrivateMachine;
 
 impl Tree {
-    pub(crate) fn watches_volumes(&self) -> bool {
-        self.program.features.watches_volumes
-            && self.machine.as_ref().is_some_and(PrivateMachine::has_volumes)
+    pub(crate) fn has_volumes(&self) -> bool {
+        self.machine.as_ref().is_some_and(PrivateMachine::has_volumes)
     }
 }
 
 /// Whether another machine has run since the program's last step.
 fn may_have_changed(tree: &Tree) -> bool {
-    tree.watches_volumes() && tree.machine.as_ref().is_some_and(PrivateMachine::has_missed_activity)
+    tree.has_volumes() && tree.machine.as_ref().is_some_and(PrivateMachine::has_missed_activity)
 }
 
 /// Whether a wait that can't be polled may have ended: one for a lock, a signal or a futex.

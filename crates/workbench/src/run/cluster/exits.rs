@@ -119,19 +119,6 @@ impl Cluster {
         is_overdue
     }
 
-    /// Whether a server is about to restart, or has restarted and is not ready yet.
-    pub(crate) fn is_restarting(&self, world: &World) -> bool {
-        self.hosts.iter().enumerate().any(|(index, host)| match self.running_host(world, index) {
-            None => matches!(host.state, State::Killed | State::RestartAt(_)),
-            running if running == host.terminated => true,
-            Some(running) => {
-                let uptime = world.now().since(host.started_at);
-                host.starts > 1
-                    && !self.servers().is_ready(index, &world.listeners(running), uptime)
-            }
-        })
-    }
-
     /// When the next restart is due.
     pub(crate) fn next_restart(&self) -> Option<Time> {
         // This runs at every turn, and most runs have no servers.

@@ -11,7 +11,7 @@ use super::host::State;
 use super::{Cluster, Hosting};
 use crate::plan::cluster_file::definition::SETUP;
 use crate::plan::cluster_file::varied::Assignment;
-use crate::plan::{Behavior, Kind, Plan};
+use crate::plan::{Kind, Plan};
 use crate::run::servers::Servers;
 
 /// The random faults that can choose the test or a client. They affect only its links.
@@ -28,12 +28,7 @@ impl Body for Setup {
 impl Cluster {
     /// Sets up simulated TCP and real servers, if the plan has them. Call it before the first
     /// launch.
-    pub(crate) fn configure(
-        &mut self,
-        plan: &Plan,
-        has_deploys: bool,
-        world: &mut World,
-    ) -> Result<(), SpawnError> {
+    pub(crate) fn configure(&mut self, plan: &Plan, world: &mut World) -> Result<(), SpawnError> {
         let Some(file) = &plan.cluster else {
             if plan.has_tcp() {
                 world.enable_tcp(TcpOptions::new(plan.nodes.clone()));
@@ -45,11 +40,10 @@ impl Cluster {
             return Err(SpawnError::System { node: plan.nodes[0].clone(), source });
         }
         let mut servers = Servers::new(file, &plan.nodes, world)?;
-        servers.has_deploys = has_deploys;
         servers.start_with(&plan.varied);
         let mut options = TcpOptions::new(servers.hosts.clone());
         options.exempts_clients = plan.drivers().is_empty();
-        servers.enable_tcp(options, plan.has(Behavior::FORWARDED_LOCALHOST), world);
+        servers.enable_tcp(options, world);
         self.real_servers = Some(servers);
         Ok(())
     }

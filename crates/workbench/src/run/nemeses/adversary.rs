@@ -35,7 +35,7 @@ pub(crate) use self::tactic::{TACTICS, pin_tactic};
 use self::traffic::Traffic;
 use super::fault::Fault;
 use super::{Definition, FaultContext, InjectionId};
-use crate::plan::{Behavior, Plan};
+use crate::plan::Plan;
 use crate::workloads::generator::Aim;
 
 pub(crate) const DEFINITION: Definition = Definition {
@@ -316,8 +316,7 @@ impl Adversary {
         // The previous victim becomes a witness, because it gets rare messages to catch up.
         peers.compact_sort_by_key(|peer| !self.is_victim(*peer));
         let Self { failover, max_wait, .. } = *self;
-        let may_congest = Behavior::CONGESTION.is_in(self.style.revision)
-            && self.arsenal.allows(Move::DelayIncoming(failover));
+        let may_congest = self.arsenal.allows(Move::DelayIncoming(failover));
         let setup = Setup { victim, peers, failover, max_wait, may_congest };
         let is_allowed = |attack: &Attack| self.arsenal.permits(attack, context);
         Combination::new(self.style.tactic, &setup, is_allowed, &mut self.random)

@@ -17,7 +17,7 @@ use super::watcher::{LONGEST_STALL, MARGIN, Moment, Watcher};
 use super::{
     AIMED_AT_COMMANDS, FaultContext, Generated, OPERATOR, REACTION_TIME, kill, pause, reset,
 };
-use crate::plan::{Behavior, Plan};
+use crate::plan::Plan;
 
 /// How long a fault waits for its moment before it happens anyway.
 const LONGEST_WAIT: Duration = Duration::from_secs(1);
@@ -31,8 +31,6 @@ pub(super) struct Ambush {
     random: Random,
     pub(super) watcher: Watcher,
     waiting: Option<Generated>,
-    /// Whether a kill may wait for a call.
-    awaits_calls: bool,
     is_crash_test: bool,
     /// Whether kills follow stalls between instructions.
     awaits_races: bool,
@@ -43,19 +41,13 @@ impl Ambush {
     /// under virtual time.
     pub(super) fn of(name: &str, plan: &Plan, world: &mut World) -> Option<Self> {
         let is_reset = name == reset::DEFINITION.name;
-        let waits = if plan.has_fault(OPERATOR) && AIMED_AT_COMMANDS.contains(&name) {
-            true
-        } else if name == kill::DEFINITION.name {
-            plan.machine_model().is_private()
-        } else {
-            plan.has(Behavior::AIMED_RESETS_AND_PAUSES)
-                && (is_reset || name == pause::DEFINITION.name)
-        };
+        let waits = is_reset
+            || [kill::DEFINITION.name, pause::DEFINITION.name].contains(&name)
+            || plan.has_fault(OPERATOR) && AIMED_AT_COMMANDS.contains(&name);
         waits.then(|| Self {
             random: world.random(&format!("nemesis {name} moment")),
             watcher: Watcher::of_replies(plan, world, is_reset),
             waiting: None,
-            awaits_calls: HAS_SUPERVISOR && plan.has(Behavior::KILLS_AT_CALLS),
             is_crash_test: plan.load.is_crash_test,
             awaits_races: plan.load.is_crash_test && plan.stalls_threads,
         })
@@ -82,7 +74,7 @@ impl Ambush {
                 Moment::Stalled(search, MARGIN + LONGEST_STALL.mul_f64(self.random.f64()))
             }
             (Fault::Kill(nodes), _)
-                if self.awaits_calls
+                if HAS_SUPERVISOR
                     && self.random.chance(if nodes.iter().any(has_synced) { 0.3 } else { 0.6 }) =>
             {
                 Moment::Stalled(Search::Effects, MARGIN)
@@ -118,7 +110,7 @@ impl Ambush {
     ) -> Duration {
         let (whole, share) = (length + aftermath, self.random.f64());
         let (moment, wait) = match (&generated.fault, self.random.below(8)) {
-            (Fault::Kill(_), 3..) if self.awaits_calls => {
+            (Fault::Kill(_), 3..) if HAS_SUPERVISOR => {
                 let bound = 4 << self.random.below(4);
                 let search = Search::Changes { skip: self.random.below(bound) as u32 };
                 let stall = if self.random.chance(AFTER_STALL / 2.0) { share } else { 0.0 };

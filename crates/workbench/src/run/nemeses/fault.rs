@@ -20,7 +20,6 @@ use super::host_actions::{
 use super::links::BadLinks;
 use super::rules::{Label, NthMessage, Observed, OneMessage};
 use super::{FaultContext, Step, command_entry};
-use crate::plan::Behavior;
 use crate::plan::cluster_file::varied::Assignment;
 use crate::plan::span::Span;
 use crate::run::account::Effect;
@@ -233,13 +232,8 @@ impl Fault {
                 has_hit.set(reset_count > 0);
                 let connections = count(reset_count as u64, "connection");
                 let label = Label(format!("a reset ends {connections} of {}", listed(nodes)));
-                let cluster = &context.cluster;
-                let named = nodes.iter().filter(|it| {
-                    Behavior::RESETS_LIST_ALL_HOSTS.is_in(cluster.revision)
-                        || cluster.index_of(it).is_some()
-                });
                 let result =
-                    named.map(|node| (Value::from(node.as_str()), Value::keyword("reset")));
+                    nodes.iter().map(|node| (Value::from(node.as_str()), Value::keyword("reset")));
                 (Some(Box::new(label)), Value::Map(result.collect()))
             }
             Self::Connection(fault) => {

@@ -6,7 +6,6 @@ use glomers_check::Value;
 use glomers_protocol::NodeId;
 
 use super::FaultContext;
-use crate::plan::Behavior;
 use crate::plan::cluster_file::varied::Assignment;
 use crate::run::cluster::DiskFault;
 
@@ -88,11 +87,9 @@ pub(super) fn break_disk(
     index: usize,
     fault: DiskFault,
 ) -> &'static str {
-    let is_error =
-        fault != DiskFault::Stall && Behavior::DISK_ERRORS_AT_START.is_in(context.cluster.revision);
     if !context.cluster.is_running(context.world, index) {
         "not-running"
-    } else if !is_error && !context.cluster.is_ready(context.world, index) {
+    } else if fault == DiskFault::Stall && !context.cluster.is_ready(context.world, index) {
         // The node might then fail to answer init, and would be blamed for that.
         "starting"
     } else {

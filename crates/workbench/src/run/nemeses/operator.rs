@@ -8,7 +8,7 @@ use glomers_protocol::NodeId;
 
 use super::fault::Fault;
 use super::{Definition, FaultContext, InjectionId, Nemesis, Step, kill, partition, pause};
-use crate::plan::{Behavior, OperatorCommand, Plan};
+use crate::plan::{OperatorCommand, Plan};
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "operator",
@@ -56,9 +56,7 @@ impl Operator {
         }
         let mut random = Random::derive(plan.seed, "nemesis operator");
         let due = Time::ZERO + plan.nemesis_delay + plan.nemesis_interval.mul_f64(random.f64());
-        let awaits_service = plan.has(Behavior::COMMANDS_AWAIT_SERVICE)
-            && plan.load.waits_for_recovery
-            && !plan.has_test();
+        let awaits_service = plan.load.waits_for_recovery && !plan.has_test();
         Some(Self { commands, random, due, awaits_service, last_success: Time::ZERO })
     }
 

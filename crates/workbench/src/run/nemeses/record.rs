@@ -7,7 +7,7 @@ use glomers_node::Time;
 
 use super::fault::{Fault, Injection};
 use super::{FaultContext, InjectionId, Nemesis, Recorded, Step};
-use crate::plan::{Behavior, Plan};
+use crate::plan::Plan;
 use crate::run::account::{Effect, InjectedFault, Omission};
 
 impl Nemesis {
@@ -19,11 +19,11 @@ impl Nemesis {
     /// How long a host that crashes now may stay down, so that a planned outage does not start it
     /// hundreds of times: half as long as the outage has lasted, but not beyond its end.
     pub(crate) fn backoff(&self, plan: &Plan, now: Time) -> Duration {
-        let is_planned = plan.has(Behavior::RESTART_BACKOFF) && plan.test_rules.has_outage;
-        let of_outage = self.active.first().filter(|_| is_planned).and_then(|(id, _)| {
-            let end = self.script.statement_of(*id)?.1?;
-            Some((now.since(self.record[id.0].start) / 2).min(end.since(now)))
-        });
+        let of_outage =
+            self.active.first().filter(|_| plan.test_rules.has_outage).and_then(|(id, _)| {
+                let end = self.script.statement_of(*id)?.1?;
+                Some((now.since(self.record[id.0].start) / 2).min(end.since(now)))
+            });
         of_outage.unwrap_or_default()
     }
 

@@ -16,7 +16,7 @@ use super::fault::{Fault, Injection};
 use super::script::{Start, Statement};
 use super::watcher::{MARGIN, Watcher};
 use super::{Definition, FaultContext, Nemesis, REACTION_TIME, Step, kill};
-use crate::plan::{Behavior, HostKind, Plan};
+use crate::plan::{HostKind, Plan};
 use crate::run::CheckedPlan;
 use crate::run::account::Omission;
 use crate::workloads::generator::Aim;
@@ -85,7 +85,7 @@ pub(crate) fn stalling(plan: &CheckedPlan) -> Stalling {
         Stalling::Anywhere
     } else if sites.count() > 0
         || !plan.episodes.is_empty()
-        || plan.has(Behavior::KILLS_AT_CALLS) && plan.has_fault(kill::DEFINITION.name)
+        || plan.has_fault(kill::DEFINITION.name)
     {
         Stalling::AtCalls
     } else {

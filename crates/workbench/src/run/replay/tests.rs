@@ -1,6 +1,6 @@
 use super::*;
 
-const PLAN: &str = r#"plan {"workload":"g-set","nodes":["n0","n1"],"concurrency":4,"rate_hz":5.0,"time_limit":{"secs":60,"nanos":0},"latency":{"mean_ms":0.0,"distribution":"constant"},"nemesis":[],"nemesis_interval":{"secs":10,"nanos":0},"nemesis_delay":{"secs":0,"nanos":0},"nemesis_kill_storage":"kept","availability":"none","recovery":{"secs":10,"nanos":0},"fail_fast":false,"expectations":[],"settings":{},"seed":7}"#;
+const PLAN: &str = r#"plan {"workload":"g-set","nodes":["n0","n1"],"concurrency":4,"rate_hz":5.0,"time_limit":{"secs":60,"nanos":0},"latency":{"mean_ms":0.0,"distribution":"constant"},"nemesis":[],"nemesis_interval":{"secs":10,"nanos":0},"nemesis_delay":{"secs":0,"nanos":0},"nemesis_kill_storage":"kept","availability":"none","recovery":{"secs":10,"nanos":0},"fail_fast":false,"expectations":[],"settings":{},"seed":7,"revision":8}"#;
 
 #[test]
 fn a_replay_is_read_as_it_was_written() {
@@ -19,6 +19,14 @@ fn a_replay_is_read_as_it_was_written() {
         error.starts_with("the replay has format 3, and this program reads formats up to 2"),
         "{error}"
     );
+}
+
+#[test]
+fn a_replay_of_an_earlier_revision_gets_the_current_one() {
+    let current: Replay = PLAN.parse().unwrap();
+    let earlier: Replay = PLAN.replace(r#","revision":8"#, "").parse().unwrap();
+    assert_eq!(earlier, current);
+    assert!(earlier.is_outdated() && !current.is_outdated());
 }
 
 #[test]

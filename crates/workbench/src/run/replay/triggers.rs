@@ -27,8 +27,7 @@ pub fn with_triggers(
         script::in_plan(script::of_history(plan, history).text(), plan)
             .is_ok_and(|recorded| recorded == replay.plan.faults())
     };
-    let is_scripted = plan.nemesis.is_empty() && !plan.test_rules.earlier.is_batch;
-    if !(is_scripted && plan.faults().iter().any(is_aimed) && is_unedited()) {
+    if !(plan.nemesis.is_empty() && plan.faults().iter().any(is_aimed) && is_unedited()) {
         return Ok(replay);
     }
     // A replay file has this order.

@@ -21,7 +21,6 @@ pub(super) use self::redis::is_unknown_script;
 use super::framing::{FrameError, Framer, RequestId, Step};
 use super::statement::StatementDigest;
 use super::{MAX_ENTRIES, name};
-use crate::plan::{Behavior, Plan};
 
 /// The limit for the incomplete messages of all connections together.
 const MAX_BUFFERED_BYTES: usize = 16 << 20;
@@ -99,13 +98,14 @@ enum Session {
 }
 
 impl Decoder {
-    pub(super) fn new(is_framing: bool) -> Self {
-        Self { is_framing, ..Self::default() }
+    /// A decoder that frames known protocols. It must read each connection from its start.
+    pub(super) fn framing() -> Self {
+        Self { is_framing: true, ..Self::default() }
     }
 
     /// A decoder that reads all traffic from now on, until it is dropped.
-    pub(in crate::run) fn follow(plan: &Plan, world: &mut World) -> Rc<RefCell<Self>> {
-        let decoder = Rc::new(RefCell::new(Self::new(plan.has(Behavior::FRAMED_REQUESTS))));
+    pub(in crate::run) fn follow(world: &mut World) -> Rc<RefCell<Self>> {
+        let decoder = Rc::new(RefCell::new(Self::framing()));
         let (weak, secrets) = (Rc::downgrade(&decoder), world.surroundings().secrets.clone());
         world.watch_payloads(move |payload| {
             if let Some(decoder) = weak.upgrade() {

@@ -46,7 +46,7 @@ pub(crate) fn commit(text: &str, second: u64) -> Exchange {
 /// The entries of some queries from `api` to PostgreSQL, one per second. Each `COMMIT` has a sync.
 pub(crate) fn queries(statements: &[&str]) -> Vec<Entry> {
     const READY: &[u8] = b"Z\0\0\0\x05I";
-    let mut tracker = Tracker { decoder: Decoder::new(true), ..Tracker::default() };
+    let mut tracker = Tracker { decoder: Decoder::framing(), ..Tracker::default() };
     let [src, dest] = &["api", STORE].map(NodeId::from);
     let mut write = |second: u64, from: Side, data: &[u8]| {
         let at = Duration::from_secs(second);

@@ -7,7 +7,7 @@ use glomers_protocol::NodeId;
 use glomers_world::{Deviation, ViolationKind};
 
 use super::Runner;
-use crate::plan::{Behavior, Kind};
+use crate::plan::Kind;
 use crate::run::preparation::why_not_ready;
 use crate::run::{Ending, Event};
 use crate::workloads::clients::ReplyLog;
@@ -21,10 +21,7 @@ impl Runner<'_> {
     pub(super) fn kill_if_spinning(&mut self, node: &NodeId) {
         let is_node = self.cluster.kind_of(node) == Some(Kind::Node);
         let Some(host) = self.world.find(node).filter(|_| is_node) else { return };
-        let min_duration = match self.plan.has(Behavior::WHOLE_WAIT_SPINS) {
-            true => min_blocking_spin(&self.cluster.replies().borrow()),
-            false => Duration::ZERO,
-        };
+        let min_duration = min_blocking_spin(&self.cluster.replies().borrow());
 
         if self.world.kill_if_spinning_for(host, min_duration) {
             self.report_violations();

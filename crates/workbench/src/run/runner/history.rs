@@ -6,7 +6,6 @@ use glomers_check::Operation;
 use glomers_node::Time;
 
 use super::Runner;
-use crate::plan::Behavior;
 use crate::run::nemeses::Step;
 use crate::run::{Event, RunError, operation_record};
 
@@ -44,7 +43,7 @@ impl Runner<'_> {
         operation.time_ns = self.elapsed().as_ns();
         self.next_index += 1;
         self.cluster.replies().borrow_mut().observe_entry();
-        if let Some(test) = self.test.as_mut().filter(|_| self.plan.has(Behavior::TEST_EVIDENCE)) {
+        if let Some(test) = &mut self.test {
             let is_calm = self.nemesis.is_idle_for(Duration::ZERO, Time::MAX);
             let failures = test.observe(&mut self.world, operation, is_calm);
             if !failures.is_empty() {

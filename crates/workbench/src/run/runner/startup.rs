@@ -6,11 +6,11 @@ use glomers_node::Time;
 use glomers_world::internal::neighbors::Neighbors;
 
 use super::{Runner, Stop};
-use crate::plan::{Behavior, Kind};
+use crate::plan::Kind;
 use crate::run::cluster::{INIT_TIMEOUT, SnapshotReader};
 use crate::run::ending::Ending;
 use crate::run::event::Event;
-use crate::run::nemeses::{Fault, Nemesis, stalling};
+use crate::run::nemeses::{Nemesis, stalling};
 use crate::run::obstacles::Obstacles;
 use crate::run::preparation::why_not_ready;
 use crate::run::requests::{Decoder, RequestLog};
@@ -24,13 +24,7 @@ impl Runner<'_> {
         self.world.add_services_with(self.plan.has_stalest_reads);
         self.world.set_machine_model(self.plan.machine_model());
         let surroundings = self.world.surroundings();
-        surroundings.is_refined = self.plan.has(Behavior::REFINED_PROGRAMS);
-        surroundings.features.has_ticking_counter = self.plan.has(Behavior::TICKING_COUNTER);
-        surroundings.features.awaits_java_compiler = self.plan.has(Behavior::AWAITED_JAVA_COMPILER);
-        surroundings.features.watches_volumes = self.plan.has(Behavior::WATCHED_VOLUMES);
-        surroundings.features.exposes_loopback = self.plan.has(Behavior::EXPOSED_LOOPBACK);
-        surroundings.features.has_growing_overtime = self.plan.has(Behavior::GROWING_OVERTIME);
-        surroundings.checkout = self.plan.cluster.as_ref().and_then(|it| self.plan.checkout(it));
+        surroundings.checkout = self.plan.cluster.as_ref().map(|it| it.checkout(self.plan.date));
         surroundings.neighbors = Some(Neighbors::default());
         surroundings.seed_offset = self.plan.test_rules.intervention.reseeding.into();
         surroundings.keeps_seed_of_test = self.plan.test_rules.intervention.keeps_seed_of_test;
@@ -38,17 +32,13 @@ impl Runner<'_> {
         if let Some(date) = self.plan.date {
             self.world.set_date(date.unix_time());
         }
-        let mut faults = self.plan.faults().iter();
-        let has_deploys = faults.any(|it| matches!(it.fault, Some(Fault::Deploy(..))))
-            || self.plan.has(Behavior::STOPPABLE_SERVERS) && !self.plan.has_test()
-            || self.plan.has(Behavior::ALWAYS_STOPPABLE);
-        self.cluster.configure(self.plan, has_deploys, &mut self.world)?;
-        self.startup_decoder = Decoder::follow(self.plan, &mut self.world);
+        self.cluster.configure(self.plan, &mut self.world)?;
+        self.startup_decoder = Decoder::follow(&mut self.world);
         match self.plan.cluster {
             Some(_) => {
                 let may_have_faults =
                     !self.plan.nemesis.is_empty() || !self.plan.faults().is_empty();
-                if self.plan.has(Behavior::OBSTACLES) && !may_have_faults {
+                if !may_have_faults {
                     let hosts = &self.cluster.servers().hosts;
                     self.obstacles = Some(Obstacles::watch(hosts, &mut self.world));
                 }

@@ -60,37 +60,11 @@ pub enum PrepareError {
 /// called with the name of each server whose command starts, and with `migrate` before the test's
 /// migration. A nonzero `signal` interrupts it.
 ///
+/// Returns a warning for each reason why the files may differ next time, such as a socket outside
+/// the run.
+///
 /// # Errors
 /// If a command fails, or does not end within ten virtual minutes.
-pub fn prepare(
-    file: &mut ClusterFile,
-    launcher: &ProcessSpec,
-    signal: &'static AtomicUsize,
-    on_start: &mut dyn FnMut(&str),
-) -> Result<(), PrepareError> {
-    prepare_at(None, file, launcher, signal, on_start).map(drop)
-}
-
-/// Like [`prepare`], for runs with this [date](crate::plan::Plan::date). Returns a warning for
-/// each reason why the files may differ next time, such as a socket outside the run.
-///
-/// # Errors
-/// As [`prepare`].
-pub fn prepare_at(
-    date: Option<Date>,
-    file: &mut ClusterFile,
-    launcher: &ProcessSpec,
-    signal: &'static AtomicUsize,
-    on_start: &mut dyn FnMut(&str),
-) -> Result<Vec<String>, PrepareError> {
-    let times = Times { date, checkout: Some(file.checkout(date)) };
-    prepare_with(&times, file, launcher, signal, on_start)
-}
-
-/// Like [`prepare_at`], for a plan of any revision.
-///
-/// # Errors
-/// As [`prepare`].
 pub fn prepare_for(
     plan: &Plan,
     file: &mut ClusterFile,
@@ -98,8 +72,24 @@ pub fn prepare_for(
     signal: &'static AtomicUsize,
     on_start: &mut dyn FnMut(&str),
 ) -> Result<Vec<String>, PrepareError> {
-    let times = Times { date: plan.date, checkout: plan.checkout(file) };
-    prepare_with(&times, file, launcher, signal, on_start)
+    let times = &Times { date: plan.date, checkout: file.checkout(plan.date) };
+    let (shared, warnings) = create_images(times, file, launcher, signal, on_start)?;
+    let definition = file.parse()?;
+    if definition.roles.iter().any(|role| role.tasks.contains_key(MIGRATE)) {
+        on_start(MIGRATE);
+        let world = new_world(definition.machine, times, signal);
+        let directories = migration::run(file, world, launcher, signal)?;
+        let images = file.images.as_mut().and_then(Arc::get_mut).expect("the migration has ended");
+        for (role, directory) in directories {
+            let updated = images[role].update(&directory, definition.machine);
+            updated.map_err(|it| not_copied("the files that `migrate` created", &it))?;
+        }
+        for (image, volume) in images[definition.roles.len()..].iter_mut().zip(volumes(&shared)) {
+            let updated = image.update(volume, MachineModel::Private);
+            updated.map_err(|it| not_copied("the files of `volumes`", &it))?;
+        }
+    }
+    Ok(warnings)
 }
 
 /// Runs the command `migrate` beside new stores, only to show `filter` the programs that it starts.
@@ -114,42 +104,16 @@ pub fn observe(
     signal: &'static AtomicUsize,
     filter: ExecFilter,
 ) -> Result<String, PrepareError> {
-    let times = Times { date: plan.date, checkout: plan.checkout(&file) };
-    let (shared, _warnings) = create_images(&times, &mut file, launcher, signal, &mut |_| {})?;
-    let world = new_world(&shared, file.machine_model(), &times, signal);
+    let times = Times { date: plan.date, checkout: file.checkout(plan.date) };
+    create_images(&times, &mut file, launcher, signal, &mut |_| {})?;
+    let world = new_world(file.machine_model(), &times, signal);
     migration::observe(&file, world, launcher, signal, filter)
 }
 
 /// The times that the commands see on the clock, and on the project's files.
 struct Times {
     date: Option<Date>,
-    checkout: Option<Checkout>,
-}
-
-fn prepare_with(
-    times: &Times,
-    file: &mut ClusterFile,
-    launcher: &ProcessSpec,
-    signal: &'static AtomicUsize,
-    on_start: &mut dyn FnMut(&str),
-) -> Result<Vec<String>, PrepareError> {
-    let (shared, warnings) = create_images(times, file, launcher, signal, on_start)?;
-    let definition = file.parse()?;
-    if definition.roles.iter().any(|role| role.tasks.contains_key(MIGRATE)) {
-        on_start(MIGRATE);
-        let world = new_world(&shared, definition.machine, times, signal);
-        let directories = migration::run(file, world, launcher, signal)?;
-        let images = file.images.as_mut().and_then(Arc::get_mut).expect("the migration has ended");
-        for (role, directory) in directories {
-            let updated = images[role].update(&directory, definition.machine);
-            updated.map_err(|it| not_copied("the files that `migrate` created", &it))?;
-        }
-        for (image, volume) in images[definition.roles.len()..].iter_mut().zip(volumes(&shared)) {
-            let updated = image.update(volume, MachineModel::Private);
-            updated.map_err(|it| not_copied("the files of `volumes`", &it))?;
-        }
-    }
-    Ok(warnings)
+    checkout: Checkout,
 }
 
 /// Runs the commands `prepare`. Returns the folders that the hosts share, and the warnings.
@@ -215,21 +179,12 @@ fn copy_init_files(file: &ClusterFile, names: &[String], host: &Path) -> Result<
     Ok(())
 }
 
-fn new_world(
-    folders: &Folders,
-    machine: MachineModel,
-    times: &Times,
-    signal: &'static AtomicUsize,
-) -> World {
+fn new_world(machine: MachineModel, times: &Times, signal: &'static AtomicUsize) -> World {
     let mut options = WorldOptions::new(ClockKind::Virtual, 0);
     options.limits.cpu_time = CPU_LIMIT;
     let mut world = World::new(options, Journal::hash_only());
 
-    // The files of older versions must stay as they were when their runs were recorded.
-    let is_current = folders.system.as_ref().is_some_and(|it| it.copies_all);
-    let surroundings = world.surroundings();
-    (surroundings.is_refined, surroundings.features.has_ticking_counter) = (is_current, is_current);
-    surroundings.checkout.clone_from(&times.checkout);
+    world.surroundings().checkout = Some(times.checkout.clone());
 
     world.set_interrupt(signal);
     world.set_machine_model(machine);
@@ -245,7 +200,7 @@ fn run(
     launcher: &ProcessSpec,
     signal: &'static AtomicUsize,
 ) -> Result<Vec<String>, PrepareError> {
-    let mut world = new_world(folders, machine, times, signal);
+    let mut world = new_world(machine, times, signal);
     let node = NodeId::from("prepare");
     super::require_own_directory(&node, launcher).map_err(RunError::from)?;
     if command.is_unprivileged {

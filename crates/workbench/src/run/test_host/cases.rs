@@ -44,16 +44,12 @@ impl EndedExecution<'_> {
     pub(super) fn cases(&self) -> Vec<CaseRun> {
         let reports = &self.report.cases;
         let boundaries = likely_boundaries_us(reports).map(|all| self.likely_times(&all));
-        let is_divided = self.traffic.rules.earlier.has_fault_per_case;
         let named = reports.iter().zip(shared_spans(reports)).enumerate();
         let named = named.map(|(index, (report, is_shared))| {
             let Range { start, end } = report.span_us;
             let certain = || self.case(report, self.time(start)..self.time(end), is_shared);
             let Some(boundaries) = &boundaries else { return certain() };
             let (start, end) = (boundaries[index], boundaries[index + 1]);
-            if is_divided {
-                return self.case(report, start..end, false);
-            }
             let origin = self.traffic.origin;
             CaseRun { likely_period: Some(start.since(origin)..end.since(origin)), ..certain() }
         });

@@ -33,12 +33,6 @@ pub(super) const CLOCK_ERROR: Duration = Duration::from_micros(5);
 pub(super) struct Contact {
     /// Whether a connection or a datagram has linked the test to another host.
     pub(super) is_made: bool,
-    /// Earlier revisions miss a refusal in the middle of a reply, and count the end of a connection
-    /// that the test has closed.
-    pub(super) has_cases: bool,
-    /// Whether known protocols decide where their replies end. Otherwise each write of a server is
-    /// a reply.
-    pub(super) is_framing: bool,
     /// The connections that the test has opened, by number.
     links: BTreeMap<u64, Link>,
     /// The time and the connection of each write of the test, in the whole run.
@@ -211,8 +205,7 @@ impl Contact {
 
     /// A kill closes sockets as their program would.
     pub(super) fn observe_fault(&mut self, now: Time) {
-        let open =
-            self.links.values_mut().filter(|it| !self.has_cases || it.closed_by_test.is_none());
+        let open = self.links.values_mut().filter(|it| it.closed_by_test.is_none());
         for link in open.filter(|it| it.closed_by_server == Some(now)) {
             link.is_spoiled = true;
             link.refusal.clear();
@@ -284,8 +277,6 @@ impl Contact {
     pub(super) fn clear(&mut self) {
         *self = Self {
             is_made: self.is_made,
-            has_cases: self.has_cases,
-            is_framing: self.is_framing,
             writes: std::mem::take(&mut self.writes),
             ..Self::default()
         };
@@ -364,14 +355,14 @@ impl Contact {
     fn observe_write(&mut self, &Payload { time, connection, data, .. }: &Payload<'_>) {
         let Some((number, from)) = connection else { return };
         let Some(link) = self.links.get_mut(&number) else { return };
-        let steps = if self.is_framing { link.framer.read(time, from, data) } else { None };
+        let steps = link.framer.read(time, from, data);
         if from == Side::Initiator {
             self.observe_request(time, number, data, steps.as_deref());
             return;
         }
 
         link.replied += data.len();
-        let reply = if self.has_cases { without_progress(data) } else { data };
+        let reply = without_progress(data);
         match steps {
             Some(steps) => link.add_news(&steps),
             None if link.asked_at.is_some() && link.in_flight == 0 && is_refusal(reply) => {

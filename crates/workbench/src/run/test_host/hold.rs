@@ -1,4 +1,4 @@
-//! Makes the test and its clocks stand still: for an experiment, or while a server restarts.
+//! Makes the test and its clocks stand still for an experiment.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -11,14 +11,9 @@ use crate::plan::Plan;
 use crate::plan::cluster_file::TEST;
 use crate::plan::test::Hold;
 
-/// The test goes on only at these intervals, which a replay has too.
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// After this time, the test may see that a server does not come back.
-const MAX_RESTART: Duration = Duration::from_secs(60);
-
 #[derive(Default)]
 pub(super) struct Holds {
-    /// That of an experiment.
+    /// When the test is held.
     planned: Option<Range<Time>>,
     has_running_clocks: bool,
     /// The next end of that period.
@@ -27,10 +22,6 @@ pub(super) struct Holds {
     withholding_due: Option<Time>,
     /// The ports that then keep working.
     mocks: Vec<u16>,
-    /// Since when a server has been restarting.
-    restart: Option<Time>,
-    /// When to look again, if the test is waiting for that server.
-    poll_due: Option<Time>,
     held_since: Option<Time>,
     /// The end of each hold, and how far it has set the test's clocks back.
     past: Vec<(Time, Duration)>,
@@ -55,7 +46,7 @@ impl Holds {
     }
 
     pub(super) fn due(&self) -> Option<Time> {
-        [self.planned_due, self.poll_due, self.withholding_due].into_iter().flatten().min()
+        [self.planned_due, self.withholding_due].into_iter().flatten().min()
     }
 
     /// Call it after each turn.
@@ -71,20 +62,9 @@ impl Holds {
         }
     }
 
-    /// Call it before each turn.
-    pub(super) fn await_restart(&mut self, is_restarting: bool, world: &mut World) {
-        let now = world.now();
-        if self.poll_due.is_none_or(|due| due <= now) {
-            self.restart = is_restarting.then(|| self.restart.unwrap_or(now));
-            let waits = self.restart.is_some_and(|since| now < since + MAX_RESTART);
-            self.poll_due = waits.then(|| now + POLL_INTERVAL);
-            self.apply(world);
-        }
-    }
-
     fn apply(&mut self, world: &mut World) {
         let now = world.now();
-        let is_held = self.poll_due.is_some() || self.planned.iter().any(|it| it.contains(&now));
+        let is_held = self.planned.iter().any(|it| it.contains(&now));
         if is_held == self.held_since.is_some() {
             return;
         }

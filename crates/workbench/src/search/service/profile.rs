@@ -76,8 +76,6 @@ impl TestProfile {
     /// The plan with these habits in place of what was learned earlier.
     pub(crate) fn applied_to(&self, mut plan: Plan) -> Plan {
         plan.test_rules.habits = self.habits.clone();
-        plan.test_rules.earlier.honest_messages.clear();
-        plan.test_rules.earlier.rulings.clear();
         plan
     }
 }

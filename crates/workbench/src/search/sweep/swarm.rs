@@ -11,8 +11,7 @@ use glomers_world::{Latency, LatencyDistribution, LinkOrder};
 
 use super::limits::{Limits, Swarm};
 use super::promise::{has_targets, is_consensus};
-use crate::plan::span::Span;
-use crate::plan::{Behavior, FaultScript, HostKind, KillStorage, Plan, numbered_nodes};
+use crate::plan::{HostKind, KillStorage, Plan, numbered_nodes};
 use crate::run::nemeses::{ADVERSARY, LATE, STALL};
 use crate::{text, workloads};
 
@@ -186,12 +185,6 @@ fn vary_latency(plan: &mut Plan, random: &mut Random, long_tail: &mut Random) ->
 
 /// Extends a run by a period without faults, in which the nodes must serve requests again.
 pub(super) fn add_calm_period(plan: &mut Plan) {
-    if !plan.has(Behavior::LIVENESS_ENDS_SCRIPT)
-        && let Some(script) = &mut plan.nemesis_script
-    {
-        *script =
-            FaultScript::new(format!("{}\nat {} heal\n", script.text(), Span(plan.time_limit)));
-    }
     plan.liveness = CALM_PERIOD.max(plan.recovery);
     plan.time_limit = plan.time_limit.saturating_add(plan.liveness);
 }

@@ -3,7 +3,6 @@
 
 use glomers_check::{Checker, Guarded, Interrupt, Mode, Operation, Validity};
 
-use crate::plan::Behavior;
 use crate::run::CheckedPlan;
 
 /// The number of entries at the first check. It grows by half each time, so all checks together
@@ -25,14 +24,13 @@ impl PrefixCheck {
     pub(super) fn of(plan: &CheckedPlan, mode: Mode, interrupt: &Interrupt) -> Option<Self> {
         let checker = &plan.definition().checker;
         let is_sound = (checker.takes_models || checker.is_linear()) && !checker.needs_the_end;
-        (plan.fail_fast && plan.has(Behavior::PREFIX_CHECKS) && mode == Mode::Strict && is_sound)
-            .then(|| Self {
-                plan: plan.clone(),
-                interrupt: interrupt.clone(),
-                history: Vec::new(),
-                next_check: FIRST_CHECK,
-                has_violation: false,
-            })
+        (plan.fail_fast && mode == Mode::Strict && is_sound).then(|| Self {
+            plan: plan.clone(),
+            interrupt: interrupt.clone(),
+            history: Vec::new(),
+            next_check: FIRST_CHECK,
+            has_violation: false,
+        })
     }
 
     pub(super) fn observe(&mut self, operation: &Operation) {

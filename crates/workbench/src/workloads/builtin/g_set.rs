@@ -1,7 +1,6 @@
 //! g-set: a grow-only set. In the end every node must return every value.
 
 use super::adds_and_reads::{self, AddAndRead};
-use crate::plan::Behavior;
 use crate::workloads::prelude::*;
 
 pub(crate) const DEFINITION: Definition = Definition {
@@ -51,7 +50,6 @@ fn build(plan: &Plan) -> Workload {
     let client = AddAndRead { add: &ADD, read: &READ };
     // Maelstrom does not mark these reads as final, so it checks only the very last one.
     let read = OperationRequest::new(0, "read", ());
-    let is_marked = plan.has(Behavior::MARKED_FINAL_READS);
-    let reads = EachThread::new(if is_marked { read.with("final?", true) } else { read });
+    let reads = EachThread::new(read.with("final?", true));
     Workload::new(repeat(adds_and_reads::values("add", elements)), client).ending_with(reads)
 }

@@ -130,7 +130,7 @@ fn build(plan: &Plan) -> Workload {
     // consumed messages that no client has seen, and only reading the whole logs shows whether they
     // exist.
     let ends_as_group = has_group && max_length == 1 && !challenge::is_checked(plan);
-    let catch_up = CatchUp::new(ends_as_group, plan.revision, progress);
+    let catch_up = CatchUp::new(ends_as_group, progress);
     let workload = Workload::new(traffic, LogClient::new(challenge::allows_stale_commits(plan)))
         .ending_with(TimeLimit::new(CATCH_UP_LIMIT, catch_up));
     challenge::with_final_reads(workload, plan, |keys| (LIST_COMMITS, keys.to_vec().into()), None)

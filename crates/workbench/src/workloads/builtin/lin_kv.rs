@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use self::reread::Reread;
 use self::unique::UniqueValues;
-use crate::plan::Behavior;
 use crate::workloads::challenge;
 use crate::workloads::prelude::*;
 
@@ -85,7 +84,7 @@ fn build(plan: &Plan) -> Workload {
     let client = KeyValueClient { timeout: Duration::from_secs_f64(timeout_ms / 1e3) };
     let deletes = plan.settings.fraction(&DELETES);
     let generator: Box<dyn Generator> = if plan.load.is_aimed || plan.load.is_contended {
-        let values = UniqueValues::new(deletes, plan.has(Behavior::SKEWED_KEYS));
+        let values = UniqueValues::new(deletes);
         Box::new(values.with_short_lived_keys(!plan.load.is_aimed))
     } else {
         let limit = if challenge::is_checked(plan) { OPERATIONS_PER_KEY } else { usize::MAX };

@@ -8,7 +8,7 @@ use glomers_check::REFUSALS;
 use glomers_protocol::{Body, ErrorCode, RpcError};
 use serde::Deserialize;
 
-use crate::plan::{Behavior, HostKind, Plan};
+use crate::plan::{HostKind, Plan};
 
 /// The words with which libraries report a timeout, as lowercase letters alone. So they also match
 /// `ETIMEDOUT` and `TIMED_OUT`.
@@ -44,7 +44,7 @@ impl Relay {
         let delay_s = REFUSAL_LATENCIES * plan.latency.mean_ms / 1e3;
         let network_delay = Duration::try_from_secs_f64(delay_s).unwrap_or(Duration::MAX);
         let has_clients = plan.host_kind() == HostKind::ServersWithClients;
-        (has_clients && plan.has(Behavior::CLIENT_TIMEOUTS)).then_some(Self { network_delay })
+        has_clients.then_some(Self { network_delay })
     }
 
     /// Interprets the body of a reply that arrived this long after its request.

@@ -15,7 +15,7 @@ use glomers_check::{
 };
 
 use super::completion::{LENIENT, Requests, failures};
-use super::released::{self, Circumstances};
+use super::without_cases::{self, Circumstances};
 use crate::plan::cases::{CaseResult, CaseVerdict, Cause, Reason, Ruling};
 use crate::plan::cluster_file::definition::CHECK;
 use crate::plan::commit_name;
@@ -25,8 +25,8 @@ use crate::workloads::clients::is_timeout;
 
 /// The key in the results that lists the messages of the first failures that a fault explains.
 pub(crate) const ALLOWED_FAILURES: &str = "allowed-failures";
-/// Before revision 8, the key of a failed execution's last closed port of `localhost`.
-pub(crate) const CLOSED_PORT: &str = "closed-localhost-port";
+/// In stored histories, the key of a failed execution's last closed port of `localhost`.
+const CLOSED_PORT: &str = "closed-localhost-port";
 /// The key of the sentences on what went wrong at any host before an execution failed.
 pub(crate) const OBSTACLES: &str = "obstacles";
 /// The key of a failed execution that has printed an error about Docker.
@@ -38,7 +38,7 @@ pub const CONTAINER_ADVICE: &str = "A test can't start containers under virtual 
 const MAX_ALLOWED_FAILURES: usize = 50;
 
 /// Parts of the messages with which systems and libraries report a failed request, in lower case.
-/// Runs before revision 5 have no other evidence.
+/// Some stored histories have no other evidence.
 const CONNECTION_ERRORS: [&str; 10] = [
     "connection",
     "econn",
@@ -200,7 +200,7 @@ impl Executions {
                     || self.last_fault.is_some_and(|(index, _)| index > invocation),
                 follows_failure: !self.allowed.is_empty() || !self.undecided.is_empty(),
             };
-            let reason = released::of(completion, circumstances);
+            let reason = without_cases::of(completion, circumstances);
             self.add(failed, &CaseResult { reason, ..whole(completion) });
         }
     }

@@ -10,13 +10,14 @@ use crate::plan::test::{Ending, TestPlan};
 /// Marks a final execution that is retried if a request has failed.
 pub(super) const RETRIED: &str = "retried?";
 const FAILURES: &str = "failures";
+/// Only stored histories have the reason of a failure.
 const REASON: &str = "ground";
 /// The keys for the parts of a [`TestPlan`] that a checker needs.
 pub(super) const LENIENT: &str = "lenient?";
 pub(super) const FRAGILE: &str = "fragile?";
 pub(super) const OUTAGE: &str = "outage?";
-pub(super) const GIVES_UP: &str = "gives-up?";
-pub(super) const INDEPENDENT: &str = "independent?";
+/// The key of a completion whose test has `allow-failure`.
+pub(super) const ALLOWED_TO_FAIL: &str = "allow-failure?";
 
 /// What happened to the requests of an execution or a case.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,7 +35,7 @@ impl Requests {
         (Self::KEY.into(), Value::keyword(Self::NAMES[self as usize]))
     }
 
-    /// `None` for a success, and before revision 5.
+    /// `None` for a success, and in a stored history without this key.
     pub(super) fn of(completion: &Operation) -> Option<Self> {
         let name = completion.get(Self::KEY)?;
         let name = name.as_keyword().or(name.as_str())?;
@@ -50,8 +51,6 @@ pub(super) fn keys(plan: &TestPlan) -> impl Iterator<Item = &'static str> {
         (LENIENT, plan.is_lenient),
         (FRAGILE, plan.habits.is_fragile),
         (OUTAGE, plan.has_outage),
-        (GIVES_UP, plan.earlier.gives_up),
-        (INDEPENDENT, plan.earlier.is_independent),
         ("probe?", plan.ending == Ending::Nothing),
     ];
     all.into_iter().filter(|(_, is_set)| *is_set).map(|(key, _)| key)
@@ -65,21 +64,15 @@ pub(crate) fn is_retried(completion: &Operation) -> bool {
         && Requests::of(completion).is_some_and(|it| it != Requests::Answered)
 }
 
-/// The entry that lists the failures of an execution. Only revisions 6 and 7 have their reasons.
+/// The entry that lists the failures of an execution.
 pub(crate) fn failures_entry<'a>(failures: impl Iterator<Item = &'a CaseResult>) -> (Name, Value) {
-    let row = |CaseResult { case, message, reason, .. }: &CaseResult| {
-        let mut texts = vec![("case", case.as_str()), ("message", message)];
-        let name = serde_json::json!(reason);
-        if *reason != Reason::Unjudged {
-            texts.push((REASON, name.as_str().unwrap_or_default()));
-        }
-        Value::record(texts)
+    let row = |CaseResult { case, message, .. }: &CaseResult| {
+        Value::record([("case", case.as_str()), ("message", message)])
     };
     (FAILURES.into(), Value::Vector(failures.map(row).collect()))
 }
 
-/// The failures of an execution, with the rulings of its run. `None` if it has none, and before
-/// revision 6.
+/// The failures of an execution, with the rulings of its run. `None` if it lists none.
 pub(crate) fn failures(completion: &Operation, rulings: &[Ruling]) -> Option<Vec<CaseResult>> {
     let listed = completion.get(FAILURES).and_then(Value::as_sequence).unwrap_or_default();
     let mut results: Vec<CaseResult> =

@@ -23,7 +23,6 @@ fn run(seed: u64, links: LinkOrder, order: DeliveryOrder) -> (Vec<(u64, Time)>, 
         links,
         max_scheduling_delay: Duration::from_micros(100),
         arrives_at_once: false,
-        startup: crate::Startup::Simultaneous,
         in_flight_limit_bytes: 1 << 20,
     };
     let mut network = Network::new(options, PlanningOrder::default());

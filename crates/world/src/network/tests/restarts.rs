@@ -2,12 +2,6 @@
 
 use super::*;
 
-fn driver(startup: Startup) -> Driver {
-    let mut driver = Driver::new();
-    driver.network.options.startup = startup;
-    driver
-}
-
 fn restart(driver: &mut Driver, name: &str) -> HostIndex {
     driver.end(driver.host(name), Presence::Dead);
     driver.network.add(name.into(), HostRole::Node, EndpointKind::Local, true)
@@ -15,7 +9,7 @@ fn restart(driver: &mut Driver, name: &str) -> HostIndex {
 
 #[test]
 fn only_messages_from_peers_reach_the_successor_of_their_receiver() {
-    let mut driver = driver(Startup::Staggered);
+    let mut driver = Driver::new();
     let predecessor = driver.host("n0");
     for src in ["c0", "lin-kv", "n0", "n1"] {
         driver.send(src, "n0", "{}");
@@ -38,20 +32,18 @@ fn only_messages_from_peers_reach_the_successor_of_their_receiver() {
 
 #[test]
 fn a_message_from_a_removed_client_never_reaches_the_successor() {
-    for startup in [Startup::Simultaneous, Startup::Staggered] {
-        let mut driver = driver(startup);
-        driver.send("c0", "n0", r#"{"type":"init"}"#);
-        driver.end(driver.host("c0"), Presence::Removed);
-        restart(&mut driver, "n0");
-        driver.trace.0.clear();
-        driver.drive(1);
-        driver.check("0 ms  0 dropped: dead host");
-    }
+    let mut driver = Driver::new();
+    driver.send("c0", "n0", r#"{"type":"init"}"#);
+    driver.end(driver.host("c0"), Presence::Removed);
+    restart(&mut driver, "n0");
+    driver.trace.0.clear();
+    driver.drive(1);
+    driver.check("0 ms  0 dropped: dead host");
 }
 
 #[test]
 fn other_clients_wait_while_a_node_is_reserved() {
-    let mut driver = driver(Startup::Staggered);
+    let mut driver = Driver::new();
     let node = driver.host("n0");
     let initiator = driver.network.add("c1".into(), HostRole::Client, EndpointKind::Local, true);
     driver.network.reserve(node, initiator);

@@ -72,7 +72,7 @@ impl Run for RealTimeRun {
 
     fn execute(&self, cancel: &Cancel, is_suspect: &AtomicBool) -> Self::Outcome {
         if matches!(self.step, Step::Official(_)) {
-            let hooks = Hooks { call_log: None, cancel: Some(cancel) };
+            let hooks = Hooks { cancel: Some(cancel), ..Hooks::default() };
             let request = self.request(&self.plan);
             let report = test::run_on_terminal(&request, !self.display.progress, hooks)?;
             return Ok(Outcome::Stored(Box::new(report)));

@@ -6,9 +6,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use glomers_check::{Validity, Value};
-use glomers_workbench::internal::predates_challenge_searches;
 use glomers_workbench::plan::Plan;
 use glomers_workbench::plan::expectation::Expectation;
+use glomers_workbench::stored::predates_challenge_searches;
 use glomers_workbench::verdict;
 use glomers_workbench::verdict::perf::Latencies;
 

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use glomers_check::Validity;
 use glomers_protocol::text::{escape, escape_lines, list};
-use glomers_workbench::plan::Plan;
+use glomers_workbench::regressions::FOLDER;
 use glomers_workbench::run::replay::Replay;
 use glomers_workbench::run::{CheckedPlan, Ending};
 
@@ -15,6 +15,7 @@ use crate::execution::determinism::{Difference, first_difference_except};
 use crate::store::project::relocation::Relocation;
 use crate::store::project::{Changes, Project};
 use crate::store::run_directory::manifest::{NodeProgram, RunClock, RunFile};
+use crate::store::run_directory::reading;
 use crate::text::shell;
 
 /// How many files a row names.
@@ -30,10 +31,12 @@ pub(in crate::cli::commands) struct Original<'a> {
     changes: Changes,
     /// Why even unchanged programs may run differently, as the end of a sentence.
     reason: Option<String>,
+    /// Whether it failed under earlier rules of the simulation.
+    is_outdated_failure: bool,
 }
 
 impl<'a> Original<'a> {
-    /// `replay` must have its recorded revision, and is about to run on `program`.
+    /// `replay` is about to run on `program`.
     pub(in crate::cli::commands) fn of(
         arguments: &'a RecordedArguments,
         replay: &Replay,
@@ -51,7 +54,21 @@ impl<'a> Original<'a> {
         let changes = project.as_ref().map(|it| it.changes(&relocation)).unwrap_or_default();
         let is_real_time = run.as_ref().is_some_and(|run| run.clock == RunClock::Real);
         let reason = reason_to_differ(replay, program).filter(|_| !is_real_time);
-        Self { directory, run, project, relocation, changes, reason }
+        let has_failed = match run {
+            Some(_) => is_invalid(directory),
+            // Only a failed run gets a replay file. A regression test must pass after its fix.
+            None => !directory.ends_with(FOLDER),
+        };
+        let is_outdated_failure = has_failed && replay.is_outdated() && !is_real_time;
+        Self { directory, run, project, relocation, changes, reason, is_outdated_failure }
+    }
+
+    /// Why the replay proves nothing if it passes.
+    pub(in crate::cli::commands) fn doubt(&self) -> Option<&'static str> {
+        self.is_outdated_failure.then_some(
+            "The recorded failure did not recur, but it is from an earlier version of Glomers, so \
+             the replay may have missed the bug. To confirm a fix, run a sweep.",
+        )
     }
 
     /// Warns of what may make a replay differ, if that replay can't be compared.
@@ -115,9 +132,6 @@ impl<'a> Original<'a> {
         text += &files;
         if let Some(reason) = &self.reason {
             text += &format!("\nThat may be {reason}.");
-        } else if run.plan.revision != Plan::REVISION && self.project.is_none() {
-            text +=
-                "\nThe recording is from an earlier version, which may word an event differently.";
         } else if files.is_empty() && self.relocation.has_moved() {
             text += "\nThat may be because the programs see the project at another path.";
         }
@@ -144,6 +158,12 @@ impl<'a> Original<'a> {
         paths.retain(|path| !self.changes.changed.contains(path));
         files_row("new", &paths)
     }
+}
+
+/// Whether the verdict of a stored run is invalid.
+fn is_invalid(directory: &Path) -> bool {
+    let results = reading::results(directory);
+    results.and_then(|it| Validity::from_value(it.get("valid?")?)) == Some(Validity::Invalid)
 }
 
 /// A further line of a table.

@@ -7,7 +7,6 @@ use super::combination::Cue;
 use super::tactic::Tactic;
 use super::traffic::{Kind, Signal};
 use super::{ATTACK_LENGTH, Adversary, FaultContext, MAX_HOLD, Phase, SILENCE_LENGTH, Step, TICK};
-use crate::plan::Behavior;
 
 impl Adversary {
     pub(super) fn react(&mut self, now: Time, signal: Signal, context: &FaultContext<'_>) {
@@ -26,9 +25,7 @@ impl Adversary {
                 if node != coordinator =>
             {
                 self.set_failover(now.since(since));
-                if Behavior::CONFIRMED_FAILOVERS.is_in(self.style.revision)
-                    && self.traffic.borrow().has_only_sockets()
-                {
+                if self.traffic.borrow().has_only_sockets() {
                     self.phase = Phase::Confirming { since };
                 } else {
                     (self.phase, self.last_success) = (Phase::Attacking, now);

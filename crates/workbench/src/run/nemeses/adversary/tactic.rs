@@ -2,8 +2,8 @@
 
 use glomers_node::Random;
 
+use crate::plan::Plan;
 use crate::plan::settings::{Setting, SettingKind};
-use crate::plan::{Behavior, Plan};
 
 pub(crate) const TACTICS: Setting = Setting {
     name: "nemesis-adversary-tactics",
@@ -78,20 +78,13 @@ pub(super) struct Style {
     pub(super) memory: f64,
     /// How many nodes may be under attack at once. Usually a minority.
     pub(super) max_victims: usize,
-    /// The plan's revision.
-    pub(super) revision: u32,
-    /// For each of the next follow-ups, the last one first, whether it is interrupted. Without
-    /// [`Behavior::PLANNED_TACTICS`], each is decided at random.
-    interruptions: Option<Vec<bool>>,
+    /// For each of the next follow-ups, the last one first, whether it is interrupted.
+    interruptions: Vec<bool>,
 }
 
 impl Style {
     pub(super) fn new(plan: &Plan, random: &mut Random) -> Self {
-        let is_planned = plan.has(Behavior::PLANNED_TACTICS);
-        let tactic = match is_planned {
-            true => Tactic::of(plan),
-            false => Tactic::ALL[random.below(4) as usize],
-        };
+        let tactic = Tactic::of(plan);
         let eagerness = match tactic {
             Tactic::Hold => 0.7,
             Tactic::Interrupt => 0.5,
@@ -99,7 +92,7 @@ impl Style {
             _ => 0.2,
         };
         // These tactics need the other nodes to go on.
-        let needs_majority = is_planned && matches!(tactic, Tactic::Interrupt | Tactic::Race);
+        let needs_majority = matches!(tactic, Tactic::Interrupt | Tactic::Race);
         let minority = (plan.nodes.len().saturating_sub(1) / 2).max(1);
         Self {
             tactic,
@@ -107,43 +100,37 @@ impl Style {
             pace: skewed(random, (0.5, 2.0)),
             memory: skewed(random, (0.5, 2.0)),
             max_victims: minority + usize::from(random.chance(0.25) && !needs_majority),
-            revision: plan.revision,
-            interruptions: is_planned.then(Vec::new),
+            interruptions: Vec::new(),
         }
     }
 
     /// The factor on the interval until the next attack, which would spoil a reaction in progress.
     pub(super) fn pace(&self) -> f64 {
-        let is_slow = self.tactic == Tactic::Race
-            || self.awaits_follow_ups()
-            || (self.tactic == Tactic::Interrupt && self.interruptions.is_none());
+        let is_slow = self.tactic == Tactic::Race || self.awaits_follow_ups();
         if is_slow { 2.0 * self.pace } else { self.pace }
     }
 
     pub(super) fn awaits_follow_ups(&self) -> bool {
-        self.tactic == Tactic::Interrupt
-            && self.interruptions.as_ref().is_some_and(|planned| !planned.is_empty())
+        self.tactic == Tactic::Interrupt && !self.interruptions.is_empty()
     }
 
     /// Whether all planned interruptions have happened.
     pub(super) fn has_interrupted(&self) -> bool {
-        self.tactic == Tactic::Interrupt && self.interruptions.as_ref().is_some_and(Vec::is_empty)
+        self.tactic == Tactic::Interrupt && self.interruptions.is_empty()
     }
 
     /// Plans what follows an attack on an established leader: its successor is interrupted at
     /// once, the next leader a few steps later, and the third can overwrite what they have left.
     pub(super) fn plan_interruptions(&mut self, random: &mut Random) {
-        if let Some(planned) = &mut self.interruptions {
-            let steps = 1 + random.below(3) as usize;
-            *planned = [vec![true], vec![false; steps], vec![true]].concat();
-        }
+        let steps = 1 + random.below(3) as usize;
+        self.interruptions = [vec![true], vec![false; steps], vec![true]].concat();
     }
 
     /// Whether the follow-up that was just sent is interrupted. Only routine requests count as
     /// steps, because an election may have any number of rounds.
     pub(super) fn interrupts(&mut self, is_routine: Option<bool>, random: &mut Random) -> bool {
-        match self.interruptions.as_mut().zip(is_routine) {
-            Some((planned, is_routine)) => is_routine && planned.pop().unwrap_or(false),
+        match is_routine {
+            Some(is_routine) => is_routine && self.interruptions.pop().unwrap_or(false),
             None => random.chance(self.eagerness),
         }
     }

@@ -25,7 +25,7 @@ use glomers_world::{
 use rustc_hash::{FxBuildHasher, FxHashMap};
 use serde::de::{Deserializer, MapAccess, Visitor};
 
-use crate::plan::{Behavior, Plan};
+use crate::plan::Plan;
 use crate::run::rounds::{Exchanges, INSTANT, REACTION, Role};
 
 /// The number of follow-ups that a novel round can have.
@@ -55,8 +55,6 @@ pub(in crate::run::nemeses) struct Traffic {
     reply_time: Duration,
     /// The first few distinct types, hashed.
     types: Vec<u64>,
-    /// Whether a follow-up needs a reply to the previous one.
-    chains_follow_ups: bool,
     in_flight: FxHashMap<Carrier, InFlight>,
     /// How many requests of each kind were sent.
     counts: FxHashMap<Kind, u64>,
@@ -104,12 +102,7 @@ impl Traffic {
         world: &mut World,
         memory: Duration,
     ) -> Rc<RefCell<Self>> {
-        let mut traffic = Self::new(&plan.nodes, memory);
-        if plan.has(Behavior::CHAINED_FOLLOW_UPS) {
-            // A sync may precede each reply, until the protocol turns out to mark its replies.
-            (traffic.reply_time, traffic.chains_follow_ups) = (REACTION, true);
-        }
-        let traffic = Rc::new(RefCell::new(traffic));
+        let traffic = Rc::new(RefCell::new(Self::new(&plan.nodes, memory)));
         let watched = Rc::clone(&traffic);
         world.watch(move |event| watched.borrow_mut().observe(event));
         let watched = Rc::clone(&traffic);
@@ -138,9 +131,9 @@ impl Traffic {
         Self {
             nodes: ids.iter().map(node).collect(),
             memory,
-            reply_time: INSTANT,
+            // A sync may precede each reply, until the protocol turns out to mark its replies.
+            reply_time: REACTION,
             types: Vec::new(),
-            chains_follow_ups: false,
             in_flight: FxHashMap::default(),
             counts: FxHashMap::default(),
             signals: Vec::new(),
@@ -275,8 +268,8 @@ impl Traffic {
                     return;
                 }
             };
-        let is_same_step =
-            self.chains_follow_ups && node.last_follow_up.is_some_and(|(_, at)| node.answered < at);
+        // A follow-up needs a reply to the previous one.
+        let is_same_step = node.last_follow_up.is_some_and(|(_, at)| node.answered < at);
         if is_reaction && !is_same_step && node.follow_ups_left > 0 {
             node.follow_ups_left -= 1;
             node.last_follow_up = Some((kind, now));
@@ -455,7 +448,6 @@ mod tests {
     #[test]
     fn the_replies_to_one_round_cause_one_follow_up() {
         let mut cluster = Cluster::new();
-        cluster.0.chains_follow_ups = true;
         let (append, ack) = (r#"{"type":"append"}"#, r#"{"type":"append_ok","in_reply_to":1}"#);
         cluster.send(0, 0, &[1, 2], append);
         let follow_ups = [(10, 1), (20, 2), (30, 1)].map(|(ms, peer)| {

@@ -12,8 +12,8 @@ struct Wire {
 }
 
 impl Wire {
-    fn new(is_framing: bool) -> Self {
-        let tracker = Tracker { decoder: Decoder::new(is_framing), ..Tracker::default() };
+    fn new() -> Self {
+        let tracker = Tracker { decoder: Decoder::framing(), ..Tracker::default() };
         Self { state: State::default(), tracker, now: Duration::ZERO, connection: 0 }
     }
 
@@ -64,7 +64,7 @@ impl Wire {
 
 /// Each step is a time in milliseconds, with `sync`, `reply`, or a request on a new connection.
 fn commits(steps: &[(u64, &str)]) -> String {
-    let mut wire = Wire::new(true);
+    let mut wire = Wire::new();
     for &(ms, step) in steps {
         wire.now = Duration::from_millis(ms);
         match step {
@@ -91,23 +91,19 @@ fn a_sync_belongs_to_the_writes_that_wait_for_it() {
 
 #[test]
 fn a_notice_does_not_hide_a_commit() {
-    for (is_framing, commits, reply_ms) in
-        [(true, &["INSERT INTO charges"][..], 5), (false, &[], 4)]
-    {
-        let mut wire = Wire::new(is_framing);
-        wire.send(STARTUP).reply(READY).send(b"Q\0\0\0\x18INSERT INTO charges\0");
-        wire.reply(b"N\0\0\0\x0dSNOTICE\0\0").sync().reply(READY);
-        assert_eq!(wire.commits(), commits);
+    let mut wire = Wire::new();
+    wire.send(STARTUP).reply(READY).send(b"Q\0\0\0\x18INSERT INTO charges\0");
+    wire.reply(b"N\0\0\0\x0dSNOTICE\0\0").sync().reply(READY);
+    assert_eq!(wire.commits(), ["INSERT INTO charges"]);
 
-        // A trigger fires at this entry.
-        let reply = wire.state.entries.iter().rfind(|entry| entry.is_reply).unwrap();
-        assert_eq!(reply.at, Duration::from_millis(reply_ms));
-    }
+    // A trigger fires at this entry.
+    let reply = wire.state.entries.iter().rfind(|entry| entry.is_reply).unwrap();
+    assert_eq!(reply.at, Duration::from_millis(5));
 }
 
 #[test]
 fn a_reply_is_not_received_with_what_precedes_it() {
-    let mut wire = Wire::new(true);
+    let mut wire = Wire::new();
     wire.send(b"*1\r\n$4\r\nPING\r\n");
     wire.write(Side::Acceptor, b">1\r\n+a\r\n");
     wire.write(Side::Acceptor, b"+PONG\r\n");
@@ -119,7 +115,7 @@ fn a_reply_is_not_received_with_what_precedes_it() {
 
 #[test]
 fn a_reply_that_loses_its_end_is_not_received() {
-    let mut wire = Wire::new(true);
+    let mut wire = Wire::new();
     wire.send(b"GET /a HTTP/1.1\r\n\r\n").reply(b"HTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\n");
     assert_eq!(wire.statuses(), [("GET /a", Some(Status::Http(200)))]);
     wire.observe(ConnectionEvent::Reset { cause: ResetCause::Fault });
@@ -130,7 +126,7 @@ fn a_reply_that_loses_its_end_is_not_received() {
 fn a_request_with_a_late_body_is_one_exchange() {
     const HEAD: &[u8] = b"PUT /files HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 4\r\n\r\n";
     const CREATED: &[u8] = b"HTTP/1.1 201 Created\r\nContent-Length: 0\r\n\r\n";
-    let mut wire = Wire::new(true);
+    let mut wire = Wire::new();
     wire.send(HEAD).reply(b"HTTP/1.1 100 Continue\r\n\r\n").send(b"pl");
     wire.now += 2 * MAX_WORK;
     wire.send(b"um").sync().reply(CREATED);
@@ -145,7 +141,7 @@ fn a_request_with_a_late_body_is_one_exchange() {
 
 #[test]
 fn the_streams_of_http2_are_answered_in_any_order() {
-    let mut wire = Wire::new(true);
+    let mut wire = Wire::new();
     wire.send(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0");
     wire.send(
         b"\0\0\x05\x01\x05\0\0\0\x01\x83\x04\x02/a\0\0\x07\x01\x05\0\0\0\x03\x82\x04\x04/b/7",

@@ -68,11 +68,9 @@ impl<'a> Migration<'a> {
         launcher: &'a ProcessSpec,
         signal: &'static AtomicUsize,
     ) -> Result<Self, RunError> {
-        world.surroundings().features.awaits_java_compiler = true;
         let nodes = file.nodes().unwrap_or_default();
-        let mut servers = Servers::new(file, &nodes, &mut world)?;
-        servers.has_deploys = true;
-        servers.enable_tcp(TcpOptions::new(servers.hosts.clone()), true, &mut world);
+        let servers = Servers::new(file, &nodes, &mut world)?;
+        servers.enable_tcp(TcpOptions::new(servers.hosts.clone()), &mut world);
         let obstacles = Obstacles::watch(&servers.hosts, &mut world);
         Ok(Self { servers, world, obstacles, launcher, signal, started: Vec::new() })
     }

@@ -10,8 +10,8 @@ const CLOSE: &[u8] = b"<";
 
 /// How many answers the test gets on a connection, and its failed requests. `>` begins a write of
 /// the test, and `<` one of the server. Each write arrives at once, and is followed by a long wait.
-fn outcome(is_framing: bool, writes: &[&[u8]]) -> (usize, Vec<String>) {
-    let mut contact = Contact { has_cases: true, is_framing, ..Contact::default() };
+fn outcome(writes: &[&[u8]]) -> (usize, Vec<String>) {
+    let mut contact = Contact::default();
     let connection = Connection::new(0, ("test".into(), 1), ("api".into(), 2));
     let mut time = Time::ZERO;
     contact.observe(time, &connection, ConnectionEvent::Opened);
@@ -50,20 +50,16 @@ fn only_the_status_of_a_reply_says_whether_a_request_has_failed() {
         (&[PREFACE, SETTINGS, CALL, b">\0\0\x04\x03\0\0\0\0\x01\0\0\0\x08"], 0, &["POST"]),
     ];
     for (row, (writes, answers, failures)) in table.into_iter().enumerate() {
-        let (actual_answers, actual_failures) = outcome(true, writes);
+        let (actual_answers, actual_failures) = outcome(writes);
         assert_eq!(actual_answers, answers, "row {row}");
         assert_eq!(actual_failures, failures, "row {row}");
     }
 }
 
 #[test]
-fn without_framing_each_write_of_a_server_is_a_reply() {
-    let late_error: [&[u8]; 3] = [GET, b"<HTTP/1.1 103 -\r\n\r\n", b"<HTTP/1.1 503 -\r\n\r\n"];
-    assert_eq!(outcome(false, &late_error), (2, Vec::new()));
-    for is_framing in [false, true] {
-        let failures = vec!["INCR ERR no".to_owned()];
-        assert_eq!(outcome(is_framing, &[b">INCR a\r\n", b"<-ERR no\r\n"]), (0, failures));
-    }
+fn an_error_reply_is_a_failed_request() {
+    let failures = vec!["INCR ERR no".to_owned()];
+    assert_eq!(outcome(&[b">INCR a\r\n", b"<-ERR no\r\n"]), (0, failures));
 }
 
 #[test]
@@ -82,7 +78,7 @@ fn an_application_in_the_test_may_go_on_after_its_reply_is_lost() {
 
     let answer = ConnectionEvent::Delivered { from: Side::Acceptor, bytes: 1 };
     let loss = ConnectionEvent::Reset { cause: ResetCause::Aborted(Side::Acceptor) };
-    let mut contact = Contact { has_cases: true, ..Contact::default() };
+    let mut contact = Contact::default();
     assert_eq!(call(&mut contact, 0, "db", answer), 1);
     assert_eq!(call(&mut contact, 1, "test", loss), 1);
     assert_eq!(call(&mut contact, 2, "db", answer), 1, "this call is the application's");

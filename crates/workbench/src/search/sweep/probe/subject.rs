@@ -17,7 +17,7 @@ use super::sample::Sample;
 use crate::plan::episodes::{Phase, Point};
 use crate::plan::redundancy::Redundancy;
 use crate::plan::service::Survey;
-use crate::plan::test::{Habits, as_rules};
+use crate::plan::test::Habits;
 use crate::plan::{KillStorage, Plan, PlannedHost};
 use crate::run::account::FileUse;
 use crate::run::nemeses::KILL;
@@ -42,7 +42,6 @@ pub struct Subject {
     /// How long a test program takes without faults, rounded up.
     pub(crate) test_length: Option<Duration>,
     /// Which errors it expects, and how it takes a lost request.
-    #[serde(rename = "test_rules", with = "as_rules")]
     pub(crate) habits: Habits,
     /// Its points, if faults may be planned there.
     pub(crate) survey: Option<Survey>,

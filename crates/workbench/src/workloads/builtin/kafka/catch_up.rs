@@ -11,7 +11,6 @@ use glomers_node::{Random, Time};
 use super::reached::{Offsets, Progress, Reached};
 use super::traffic::poll;
 use super::{ASSIGN, SUBSCRIBE};
-use crate::plan::Behavior;
 use crate::workloads::generator::{Context, Generator, Next, OperationRequest};
 
 /// The mean pause before a client polls again, after a poll that returned nothing new.
@@ -30,11 +29,6 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 /// lost.
 pub(super) struct CatchUp {
     has_group: bool,
-    /// Whether each client polls once even if no offset is known, as when the nodes hung before the
-    /// first send completed. That poll shows whether they have recovered.
-    always_polls: bool,
-    /// The pause after a failed subscription.
-    retry_pause: Duration,
     progress: Rc<RefCell<Progress>>,
     threads: Vec<Thread>,
     /// When a poll last brought something new to its client.
@@ -60,19 +54,8 @@ enum Step {
 }
 
 impl CatchUp {
-    pub(super) fn new(has_group: bool, revision: u32, progress: Rc<RefCell<Progress>>) -> Self {
-        Self {
-            has_group,
-            always_polls: Behavior::UNCONDITIONAL_FINAL_POLLS.is_in(revision),
-            retry_pause: if Behavior::PAUSED_FINAL_RETRIES.is_in(revision) {
-                MEAN_PAUSE
-            } else {
-                Duration::ZERO
-            },
-            progress,
-            threads: Vec::new(),
-            advanced_at: Time::ZERO,
-        }
+    pub(super) fn new(has_group: bool, progress: Rc<RefCell<Progress>>) -> Self {
+        Self { has_group, progress, threads: Vec::new(), advanced_at: Time::ZERO }
     }
 
     fn act(&mut self, number: usize, now: Time, random: &mut Random) -> OperationRequest {
@@ -112,7 +95,9 @@ impl Generator for CatchUp {
                 step: Step::Crash,
                 polled: Offsets::new(),
                 awaited: awaited.clone(),
-                must_poll: self.always_polls && progress.highest.is_empty(),
+                // The nodes may have hung before the first send completed. A poll shows whether
+                // they have recovered.
+                must_poll: progress.highest.is_empty(),
                 poll_due: context.now,
                 assign_due: context.now,
             };
@@ -162,7 +147,7 @@ impl Generator for CatchUp {
             thread.step = Step::Assign;
         }
         if operation.f == SUBSCRIBE.name && !operation.is_ok() {
-            thread.assign_due = Time::from_ns(operation.time_ns) + self.retry_pause;
+            thread.assign_due = Time::from_ns(operation.time_ns) + MEAN_PAUSE;
         }
         let polled = Reached::by(operation).polled;
         let is_new = |(key, offset): (&String, &i64)| {
@@ -187,7 +172,6 @@ impl Generator for CatchUp {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::Plan;
     use crate::workloads::generator::FreeThreads;
 
     struct Bench {
@@ -232,7 +216,7 @@ mod tests {
         let progress =
             Progress { highest: sent.clone(), unseen: Reached { sent, polled: Offsets::new() } };
         Bench {
-            generator: CatchUp::new(has_group, Plan::REVISION, Rc::new(RefCell::new(progress))),
+            generator: CatchUp::new(has_group, Rc::new(RefCell::new(progress))),
             random: Random::derive(1, "workload"),
             now: Time::ZERO,
         }
@@ -277,9 +261,6 @@ mod tests {
 
     #[test]
     fn without_known_offsets_a_client_polls_once() {
-        let mut old = bench(&[]);
-        old.generator.always_polls = false;
-        assert_eq!(old.next(), Next::Done);
         let mut bench = bench(&[]);
         bench.run(OperationKind::Info, None);
         assert_eq!(bench.run(OperationKind::Ok, None), "assign []");

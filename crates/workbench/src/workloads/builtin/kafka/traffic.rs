@@ -8,7 +8,6 @@ use glomers_node::Time;
 
 use super::reached::{Progress, Reached};
 use super::{ASSIGN, SUBSCRIBE};
-use crate::plan::Behavior;
 use crate::workloads::prelude::*;
 use crate::workloads::transactions::{Access, Transactions};
 
@@ -44,11 +43,7 @@ impl Traffic {
         progress: Rc<RefCell<Progress>>,
     ) -> Self {
         let mut accesses = Transactions::new("append", &plan.settings);
-        if plan.load.is_contended
-            && plan.has_fault("stall")
-            && plan.has(Behavior::SHORT_LIVED_KAFKA_KEYS)
-            && plan.seed % 2 == 1
-        {
+        if plan.load.is_contended && plan.has_fault("stall") && plan.seed % 2 == 1 {
             accesses = accesses.with_short_lived_keys(&plan.settings);
         }
         Self {

@@ -11,7 +11,6 @@ use std::time::Duration;
 
 use glomers_check::{Name, OperationKind};
 
-use crate::plan::Behavior;
 use crate::workloads::clients::Relay;
 use crate::workloads::generator::{AFTER_FAULTS, Calm, Wanted};
 use crate::workloads::prelude::*;
@@ -63,7 +62,7 @@ struct Node {
 
 /// Whether a run of this plan has these writes and reads.
 pub(super) fn is_planned(plan: &Plan) -> bool {
-    plan.load.rereads || plan.load.has_quiet_end && plan.has(Behavior::QUIET_END_READS)
+    plan.load.rereads || plan.load.has_quiet_end
 }
 
 impl<G> Reread<G> {

@@ -31,9 +31,6 @@ pub(super) struct UniqueValues {
     last_value: u64,
     /// The fraction of the writes that delete.
     deletes: f64,
-    /// Whether one key gets three operations in four, so that more of them conflict, and retired
-    /// keys get some reads.
-    is_skewed: bool,
     has_short_lived_keys: bool,
 }
 
@@ -66,12 +63,11 @@ impl Register {
 }
 
 impl UniqueValues {
-    pub(super) fn new(deletes: f64, is_skewed: bool) -> Self {
+    pub(super) fn new(deletes: f64) -> Self {
         Self {
             registers: [0, 1].map(Register::new),
             last_value: 0,
             deletes,
-            is_skewed,
             has_short_lived_keys: false,
         }
     }
@@ -101,9 +97,9 @@ impl Generator for UniqueValues {
             return Next::Operation(self.next_change(thread));
         }
         self.registers[1].pending = None;
-        let choices = if self.is_skewed { 4 } else { 2 };
-        let register = &self.registers[context.random.below(choices).min(1) as usize];
-        if self.is_skewed && register.key >= 2 && context.random.chance(REVISITS) {
+        // One key gets three operations in four, so that more of them conflict.
+        let register = &self.registers[context.random.below(4).min(1) as usize];
+        if register.key >= 2 && context.random.chance(REVISITS) {
             let age = 1 + context.random.below((register.key / 2).min(REVISITED_KEYS));
             let value = Value::Vector(vec![Value::from(register.key - 2 * age), Value::Nil]);
             return Next::Operation(OperationRequest::new(thread, "read", value));
@@ -165,7 +161,7 @@ mod tests {
         let (mut random, free) = (Random::derive(1, "workload"), FreeThreads::all(1));
         let mut context =
             Context { now: Time::ZERO, free: &free, processes: &[0], random: &mut random };
-        let mut generator = UniqueValues::new(0.0, true);
+        let mut generator = UniqueValues::new(0.0);
         let (mut values, mut writes, mut swaps) = ([Value::Nil, Value::Nil], [0; 2], [0; 2]);
         for _ in 0..1200 {
             let Next::Operation(request) = generator.next(&mut context) else {

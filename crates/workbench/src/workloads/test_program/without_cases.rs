@@ -1,17 +1,20 @@
-//! How the recordings of plan revisions up to 5 are judged: each execution as a whole, by the keys
-//! of its completion. They keep their verdicts and their trace hashes.
+//! Judges a failed execution that lists no cases as a whole, by the keys of its completion.
+//! `glomers check` needs this for stored histories.
 
 use std::time::Duration;
 
 use glomers_check::{Operation, OperationKind};
 
-use super::completion::{FRAGILE, GIVES_UP, INDEPENDENT, LENIENT, OUTAGE, Requests, is_retried};
+use super::completion::{ALLOWED_TO_FAIL, FRAGILE, LENIENT, OUTAGE, Requests, is_retried};
 use crate::plan::cases::Reason;
 use crate::plan::cluster_file::definition::CHECK;
 
-/// The keys of a completion whose test has `allow-failure`, and whose message is listed there.
-pub(super) const ALLOWED_TO_FAIL: &str = "allow-failure?";
-pub(super) const LISTED: &str = "allowed-message?";
+/// The message is listed in `allow-failure`.
+const LISTED: &str = "allowed-message?";
+/// The test is known to fail while its outage lasts.
+const GIVES_UP: &str = "gives-up?";
+/// A failed execution is known to leave nothing harmful behind.
+const INDEPENDENT: &str = "independent?";
 
 /// For this long after a fault, it still explains the failed request of a test that retries.
 const AFTERMATH: Duration = Duration::from_secs(30);
