@@ -46,9 +46,9 @@ fn assert_prints_lines(sandbox: &Sandbox, tables: &str, lines: &[&str]) {
 /// What the built-in `state` of the latest run prints. No log has that, so the stored command runs
 /// again as an operator's, in a cluster file with these keys of `db` and this test.
 fn state_log(sandbox: &Sandbox, host: &str, test: &str) -> String {
-    let stored: serde_json::Value = serde_json::from_str(&sandbox.read("run.json")).unwrap();
+    let stored: serde_json::Value = serde_json::from_str(&sandbox.read("run.json")).expect("JSON");
     let expansion = stored["plan"]["cluster"]["expansion"].as_str().expect("the plan has it");
-    let state = &expansion.parse::<toml::Table>().unwrap()["host"]["db"]["state"];
+    let state = &expansion.parse::<toml::Table>().expect("TOML")["host"]["db"]["state"];
     sandbox.write("cluster.toml", format!("version = 4\n{host}operator.dump = {state}\n{test}"));
     sandbox.write("faults.txt", "at 0s run dump on db");
     sandbox

@@ -64,8 +64,12 @@ impl Trace for Transcript {
 impl Driver {
     /// Nodes `n0` and `n1`, a client `c0` and the service `lin-kv`, ten milliseconds apart.
     fn new() -> Self {
+        Self::with_seed(1)
+    }
+
+    fn with_seed(seed: u64) -> Self {
         let options = NetworkOptions {
-            seed: 1,
+            seed,
             latency: Latency::constant_ms(10.0),
             links: LinkOrder::Unordered,
             max_scheduling_delay: Duration::ZERO,

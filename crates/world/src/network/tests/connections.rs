@@ -7,7 +7,10 @@ use glomers_protocol::Disconnected;
 use super::*;
 
 fn with_connections() -> Driver {
-    let mut driver = Driver::new();
+    with_connections_of(Driver::new())
+}
+
+fn with_connections_of(mut driver: Driver) -> Driver {
     driver.network.options.links = LinkOrder::OrderedNotify;
     let announcer =
         driver.network.add("network".into(), HostRole::Service, EndpointKind::Local, true);
@@ -164,11 +167,10 @@ fn drive(network: &mut Network, until: Time, witness: &mut Witness) {
 /// Sends numbers between three nodes under every kind of fault.
 fn run_under_faults(seed: u64) -> Witness {
     let mut random = Random::derive(seed, "trouble");
-    let Driver { mut network, .. } = with_connections();
+    let Driver { mut network, .. } = with_connections_of(Driver::with_seed(seed));
     network.options.max_scheduling_delay = Duration::from_micros(100);
     network.options.latency =
         Latency { mean_ms: 10.0, distribution: LatencyDistribution::Exponential };
-    network.reseed(seed);
     let names = ["n0", "n1", "n2"].map(NodeId::from);
     network.add(names[2].clone(), HostRole::Node, EndpointKind::Local, true);
     let mut witness = Witness::default();
