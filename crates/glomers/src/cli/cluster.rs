@@ -50,13 +50,13 @@ pub(super) fn read(path: &Path, arguments: &[String]) -> Result<ClusterFile, Cli
     };
     let text = fs::read_to_string(path).map_err(|error| unreadable(&error))?;
     let path = system::canonical(path).map_err(|error| unreadable(&error))?;
-    of_text(&path, text, arguments, false)
+    of_text(&path, &text, arguments, false)
 }
 
 /// Like [`read`], for a file at an absolute path that need not exist yet.
 pub(super) fn of_text(
     path: &Path,
-    text: String,
+    text: &str,
     arguments: &[String],
     is_quiet: bool,
 ) -> Result<ClusterFile, CliError> {
@@ -67,10 +67,12 @@ pub(super) fn of_text(
             shown(path)
         )));
     }
-    let mut file = ClusterFile::new(path, text, arguments.to_vec());
+    // TOML would keep these line ends in strings of several lines.
+    let text = text.replace("\r\n", "\n");
     let invalid = |mistake| CliError::Arguments(located(path, &mistake));
-    let Expansion { text, mut warnings } = expand(path, &file.text).map_err(invalid)?;
-    file.expansion = text;
+    let Expansion { text: expansion, mut warnings } = expand(path, &text).map_err(invalid)?;
+    let mut file = ClusterFile::parse(path, &text, &expansion).map_err(invalid)?;
+    file.arguments = arguments.to_vec();
     file.accepted = read_accepted(path)?.1;
 
     file.check_faults(&[&NODE_FAULTS[..], &LINK_FAULTS].concat(), &LINK_FAULTS).map_err(invalid)?;
@@ -219,19 +221,19 @@ pub(super) fn of_recording(
     arguments: &[String],
 ) -> Result<ClusterFile, CliError> {
     let path = folder.join(&recorded.path);
-    if recorded.text.is_empty() {
+    if recorded.text().is_empty() {
         return read(&path, arguments);
     }
-    if fs::read_to_string(&path).is_ok_and(|text| text != recorded.text) {
+    if fs::read_to_string(&path).is_ok_and(|text| text != recorded.text()) {
         output::note(&format!(
             "warning: {0} has changed since the run, so its recorded version is used. To use the \
              current one, add --cluster {0}.",
             shown(&path)
         ));
     }
-    let mut file = ClusterFile::new(path, recorded.text.clone(), arguments.to_vec());
-    file.expansion.clone_from(&recorded.expansion);
-    file.accepted.clone_from(&recorded.accepted);
+    let mut file = recorded.clone();
+    file.path = path;
+    file.arguments = arguments.to_vec();
     file.private_variables = private_variables(&file);
     Ok(file)
 }
@@ -244,7 +246,7 @@ pub(super) fn for_regression(file: &ClusterFile, folder: &Path) -> ClusterFile {
     let shared = pairs.take_while(|(one, other)| one == other).count();
     let up = folder.components().skip(shared).map(|_| Component::ParentDir);
     let path: PathBuf = up.chain(file.path.components().skip(shared)).collect();
-    ClusterFile::new(path, "", file.arguments.clone())
+    ClusterFile::reference(path, file.arguments.clone())
 }
 
 /// A mistake, after the name of its file.

@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use glomers_check::{AvailabilityGoal, Operation, OperationKind, Process, Value as Edn, edn};
 use glomers_workbench::internal::Facts;
-use glomers_workbench::plan::Plan;
+use glomers_workbench::plan::{ClusterFile, Plan};
 use glomers_workbench::stored;
 use glomers_workbench::trace::{Event, EventKind, Message, Position};
 use glomers_workbench::workloads::{self, Definition};
@@ -101,7 +101,7 @@ impl<W: Write> Writer<'_, W> {
         let nodes = reading::recorded_nodes(directory);
         // Checkers need only the hosts, and the text may have credentials.
         let mut plan = run.plan.clone();
-        plan.cluster.iter_mut().for_each(|file| file.text.clear());
+        plan.cluster.iter_mut().for_each(ClusterFile::remove_text);
         let mut attributes = vec![
             (WORKLOAD, run.plan.workload.clone()),
             (SEED, run.plan.seed.to_string()),

@@ -40,48 +40,85 @@ use super::document::{Mistake, advice};
 /// The name of the workload that executes a file's `[test]`, and of the test's host.
 pub const TEST: &str = "test";
 
-/// A cluster file as text. [`servers::check`](crate::run::servers::check) validates it.
+/// A parsed cluster file, which is stored as its text.
+/// [`servers::check`](crate::run::servers::check) validates it against this machine.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-#[non_exhaustive]
+#[serde(from = "StoredFile")]
 pub struct ClusterFile {
     /// Where the file is. The path is absolute, except in a regression test, where it is relative
     /// to the test's own file.
     pub path: PathBuf,
     /// Its text. A regression test has none, because it tests the file's current version.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub text: String,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    text: String,
     /// The keys that its built-in servers and its runner supply, as TOML with the same tables.
     /// Those of the text override them.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub expansion: String,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    expansion: String,
     /// Arguments that are appended to the command `run` of the client or the test.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub arguments: Vec<String>,
     /// The failures of its test that the user has accepted.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub accepted: Vec<Accepted>,
     /// The variables of its env files whose values are secret, whatever their names are.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub private_variables: BTreeSet<String>,
+    /// All copies of a plan share it. It is an error only if the file has no text, or if this
+    /// version rejects a stored text. Such a plan still opens, and can run with another file.
+    #[serde(skip)]
+    definition: Result<Arc<Definition>, Mistake>,
     /// The result of [`servers::prepare`](crate::run::servers::prepare) for each role, and then
     /// for each volume. It follows from the text, and all copies of a plan share it.
     #[serde(skip)]
     pub(crate) images: Option<Arc<[Image]>>,
 }
 
+/// The keys of a [`ClusterFile`] in a stored plan.
+#[derive(Default, Deserialize)]
+struct StoredFile {
+    path: PathBuf,
+    #[serde(default)]
+    text: String,
+    #[serde(default)]
+    expansion: String,
+    #[serde(default)]
+    arguments: Vec<String>,
+    #[serde(default)]
+    accepted: Vec<Accepted>,
+    #[serde(default)]
+    private_variables: BTreeSet<String>,
+}
+
 impl ClusterFile {
-    /// A file that has not been checked yet. Its line ends are normalized, because TOML keeps them
-    /// in strings of several lines.
-    pub fn new(path: impl Into<PathBuf>, text: impl Into<String>, arguments: Vec<String>) -> Self {
-        Self {
+    /// Parses a text, with the keys that its built-in servers and its runner supply.
+    ///
+    /// # Errors
+    /// The first mistake in the file.
+    pub fn parse(path: impl Into<PathBuf>, text: &str, expansion: &str) -> Result<Self, Mistake> {
+        let file = Self::from(StoredFile {
             path: path.into(),
-            text: text.into().replace("\r\n", "\n"),
-            expansion: String::new(),
-            arguments,
-            accepted: Vec::new(),
-            private_variables: BTreeSet::new(),
-            images: None,
-        }
+            text: text.to_owned(),
+            expansion: expansion.to_owned(),
+            ..StoredFile::default()
+        });
+        file.require_definition()?;
+        Ok(file)
+    }
+
+    /// How a regression test refers to a file, which is read when the test runs.
+    pub fn reference(path: PathBuf, arguments: Vec<String>) -> Self {
+        Self::from(StoredFile { path, arguments, ..StoredFile::default() })
+    }
+
+    /// Its text, which is empty for a [reference](Self::reference).
+    pub fn text(&self) -> &str {
+        &self.text
+    }
+
+    /// Keeps the text out of the stored form, because it may have credentials.
+    pub fn remove_text(&mut self) {
+        self.text.clear();
     }
 
     /// Looks for shell syntax that the commands would pass on as arguments, and returns a warning
@@ -89,9 +126,9 @@ impl ClusterFile {
     /// is.
     ///
     /// # Errors
-    /// The first mistake in the file, or else the first `#` comment in a command.
+    /// The first `#` comment in a command.
     pub fn lint(&self) -> Result<Vec<Mistake>, Mistake> {
-        let definition = self.parse()?;
+        let definition = self.require_definition()?;
         let commands = definition.commands();
         match commands.iter().find_map(|command| command.comment.clone()) {
             Some(comment) => Err(comment),
@@ -99,15 +136,15 @@ impl ClusterFile {
         }
     }
 
-    /// The date that the file sets, if it is valid and sets one. `now` resolves `today`.
+    /// The date that the file sets, if any. `now` resolves `today`.
     pub fn date(&self, now: SystemTime) -> Option<Date> {
-        Date::resolve(&self.parse().ok()?.date?, now).ok()
+        Date::resolve(self.definition()?.date.as_ref()?, now).ok()
     }
 
     /// Checks the keys `faults` against the faults that can choose a node, and those that can
     /// choose a client or the test.
     pub fn check_faults(&self, of_nodes: &[&str], of_drivers: &[&str]) -> Result<(), Mistake> {
-        let definition = self.parse()?;
+        let definition = self.require_definition()?;
         let roles = definition.roles.iter().map(|role| (&role.faults, role.servers.is_empty()));
         for (faults, is_driver) in roles.chain(definition.clients().map(|it| (&it.faults, true))) {
             let known = if is_driver { of_drivers } else { of_nodes };
@@ -124,15 +161,15 @@ impl ClusterFile {
     /// Whether the keys `faults` keep a random fault away from all servers.
     pub fn spares_servers(&self, fault: &str) -> bool {
         let is_spared = |role: &Role| role.servers.is_empty() || !role.faults.allow(fault);
-        self.parse().is_ok_and(|definition| definition.roles.iter().all(is_spared))
+        self.definition().is_some_and(|definition| definition.roles.iter().all(is_spared))
     }
 
-    /// The nodes, if the file is valid and has roles.
+    /// The nodes, if the file has roles.
     pub fn nodes(&self) -> Option<Vec<NodeId>> {
-        self.parse().ok()?.nodes
+        self.definition()?.nodes.clone()
     }
 
-    /// The name of its workload, if the file is valid and has a `[test]`.
+    /// The name of its workload, if the file has a `[test]`.
     pub fn workload(&self) -> Option<&'static str> {
         self.test_options().map(|_| TEST)
     }
@@ -143,10 +180,10 @@ impl ClusterFile {
     }
 
     pub(crate) fn test_options(&self) -> Option<TestOptions> {
-        match self.parse().ok()?.driver {
+        match &self.definition()?.driver {
             Driver::Test(options) => {
                 let directory = self.directory().to_owned();
-                Some(TestOptions { accepted: self.accepted.clone(), directory, ..options })
+                Some(TestOptions { accepted: self.accepted.clone(), directory, ..options.clone() })
             }
             Driver::Clients(_) => None,
         }
@@ -154,7 +191,7 @@ impl ClusterFile {
 
     /// The machine that the file's version gives each host.
     pub(crate) fn machine_model(&self) -> MachineModel {
-        self.parse().map_or(MachineModel::Private, |definition| definition.machine)
+        self.definition().map_or(MachineModel::Private, |definition| definition.machine)
     }
 
     /// The value of `{here}`.
@@ -162,15 +199,17 @@ impl ClusterFile {
         self.path.parent().unwrap_or(&self.path)
     }
 
+    /// What the file says. `None` for a file that can't run, as in a plan that is only shown.
     #[inline]
-    pub(crate) fn parse(&self) -> Result<Definition, Mistake> {
-        // Everything that runs a cluster needs its definition. Once this is inlined, the compiler
-        // removes that code from the playground's download.
-        if cfg!(target_family = "wasm") {
-            let problem = "a web page has no sockets, so run a cluster file in a terminal";
-            return Err(Mistake::new(&self.text, 0..0, problem));
-        }
-        parse::definition(&self.text, &self.expansion)
+    pub(crate) fn definition(&self) -> Option<&Definition> {
+        self.require_definition().ok().map(Arc::as_ref)
+    }
+
+    /// The definition, or why the file can't run.
+    #[inline]
+    pub(crate) fn require_definition(&self) -> Result<&Arc<Definition>, Mistake> {
+        require_sockets()?;
+        self.definition.as_ref().map_err(Mistake::clone)
     }
 
     /// Takes the results of `prepare` and `migrate` from another file with the same stores.
@@ -179,11 +218,40 @@ impl ClusterFile {
     }
 }
 
+impl From<StoredFile> for ClusterFile {
+    fn from(stored: StoredFile) -> Self {
+        let StoredFile { path, text, expansion, arguments, accepted, private_variables } = stored;
+        let definition =
+            require_sockets().and_then(|()| parse::definition(&text, &expansion)).map(Arc::new);
+        Self {
+            path,
+            text,
+            expansion,
+            arguments,
+            accepted,
+            private_variables,
+            definition,
+            images: None,
+        }
+    }
+}
+
 impl PartialEq for ClusterFile {
     fn eq(&self, other: &Self) -> bool {
         (&self.path, &self.text, &self.arguments) == (&other.path, &other.text, &other.arguments)
             && self.expansion == other.expansion
     }
+}
+
+/// Once this is inlined, the compiler removes the parser, and all code that needs a definition,
+/// from the playground's download.
+#[inline]
+fn require_sockets() -> Result<(), Mistake> {
+    if cfg!(target_family = "wasm") {
+        let problem = "a web page has no sockets, so run a cluster file in a terminal";
+        return Err(Mistake::new("", 0..0, problem));
+    }
+    Ok(())
 }
 
 #[cfg(test)]

@@ -105,7 +105,7 @@ impl Plan {
     /// The nodes, followed by the test or the clients of a cluster file.
     pub(crate) fn hosts(&self) -> Vec<PlannedHost> {
         let definition = self.cluster_definition();
-        let role = |index| definition.as_ref().map(|it| it.role_of(index));
+        let role = |index| definition.map(|it| it.role_of(index));
         let faults = |index| role(index).map(|role| role.faults.clone()).unwrap_or_default();
         let nodes = self.nodes.iter().enumerate();
         let servers = nodes.clone().map(|(index, name)| PlannedHost {
@@ -132,10 +132,9 @@ impl Plan {
                     .collect()
             }
             HostKind::ServersWithClients => {
-                let table = definition.as_ref().and_then(Definition::clients);
-                let served = nodes.filter(|(index, _)| {
-                    definition.as_ref().is_none_or(|it| it.has_client(*index))
-                });
+                let table = definition.and_then(Definition::clients);
+                let served =
+                    nodes.filter(|(index, _)| definition.is_none_or(|it| it.has_client(*index)));
                 let clients = served.map(|(of, server)| PlannedHost {
                     kind: Kind::Client { of },
                     faults: table.map(|it| it.faults.clone()).unwrap_or_default(),
@@ -146,21 +145,20 @@ impl Plan {
         }
     }
 
-    /// The operator commands. `None` for a regression test whose file has not been read yet.
-    pub(crate) fn operator_commands(&self) -> Option<Vec<OperatorCommand>> {
-        let Some(file) = &self.cluster else { return Some(Vec::new()) };
-        let roles = file.parse().ok()?.roles;
-        let commands = roles.iter().flat_map(|role| {
+    /// The operator commands of its cluster file.
+    pub(crate) fn operator_commands(&self) -> Vec<OperatorCommand> {
+        let roles = self.cluster_definition().into_iter().flat_map(|it| &it.roles);
+        let commands = roles.flat_map(|role| {
             let hosts = self.nodes.get(role.hosts.clone()).unwrap_or_default();
             let names = role.operator.iter().map(|(name, _)| name.clone());
             names.map(|name| OperatorCommand { name, hosts: hosts.to_vec() })
         });
-        Some(commands.collect())
+        commands.collect()
     }
 
     /// Whether its cluster file has an operator command.
     pub(crate) fn has_operator_commands(&self) -> bool {
-        self.operator_commands().is_some_and(|commands| !commands.is_empty())
+        !self.operator_commands().is_empty()
     }
 
     /// Whether the operations are executions of a cluster file's test program.
@@ -209,15 +207,21 @@ impl Plan {
         let Some(definition) = self.cluster_definition().filter(|it| it.nodes.is_none()) else {
             return false;
         };
-        let mut words = file.text.split(|next: char| !next.is_ascii_alphanumeric());
+        let mut words = file.text().split(|next: char| !next.is_ascii_alphanumeric());
         let is_mentioned = words.any(|word| word == nodes[index].as_str());
         // Overrides give the first node one role, and the other nodes another.
         let has_two_roles = definition.servers().any(|server| server.has_overrides);
         !is_mentioned && if has_two_roles { index > 0 && nodes.len() > 2 } else { nodes.len() > 1 }
     }
 
-    /// `None` also for a regression test whose file has not been read yet.
-    pub(super) fn cluster_definition(&self) -> Option<Definition> {
-        self.cluster.as_ref()?.parse().ok()
+    #[inline]
+    pub(crate) fn cluster_definition(&self) -> Option<&Definition> {
+        self.cluster.as_ref()?.definition()
+    }
+
+    /// Whether it has a cluster file whose keys are unknown, as a regression test has until its
+    /// file is read. What refers to those keys is checked then.
+    pub(crate) fn has_unknown_cluster(&self) -> bool {
+        self.cluster.is_some() && self.cluster_definition().is_none()
     }
 }

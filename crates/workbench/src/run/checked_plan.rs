@@ -165,7 +165,7 @@ impl CheckedPlan {
     /// If the plan's nodes can't have simulated TCP, or its workload or faults don't fit the file.
     pub fn with_cluster(mut self, cluster: ClusterFile) -> Result<Self, PlanError> {
         let needs_test = self.host_kind() == HostKind::ServersWithTest;
-        if cluster.parse().is_ok_and(|file| file.clients().is_some() == needs_test) {
+        if cluster.definition().is_some_and(|file| file.clients().is_some() == needs_test) {
             return Err(PlanError::OutOfRange {
                 what: "the cluster file",
                 expected: if needs_test {

@@ -32,6 +32,7 @@ mod readiness;
 
 use std::net::Ipv4Addr;
 use std::path::Path;
+use std::sync::Arc;
 use std::{fs, io};
 
 use glomers_protocol::NodeId;
@@ -84,7 +85,7 @@ pub fn check(file: &ClusterFile, nodes: &[NodeId]) -> Result<(), Mistake> {
 /// The servers of one run.
 pub(crate) struct Servers {
     file: ClusterFile,
-    definition: Definition,
+    definition: Arc<Definition>,
     /// The nodes, followed by the test's host if there is one.
     pub(crate) hosts: Vec<NodeId>,
     /// The varied values of each host, for its next start.
@@ -178,7 +179,7 @@ impl Servers {
 
     /// Since version 4, the name of a role with a `count` stands for all its hosts.
     fn role_names(&self) -> Vec<(String, Ipv4Addr)> {
-        let Definition { is_isolated, nodes, machine, .. } = &self.definition;
+        let Definition { is_isolated, nodes, machine, .. } = &*self.definition;
         let nodes = nodes.iter().flatten().filter(|_| *is_isolated).enumerate();
         let name = |(index, node): (usize, &NodeId)| {
             let role = &self.definition.role_of(index).servers.first()?.name;
@@ -188,7 +189,7 @@ impl Servers {
     }
 
     fn with_logs(file: &ClusterFile, nodes: &[NodeId], logs: Logs) -> Result<Self, Mistake> {
-        let definition = file.parse()?;
+        let definition = Arc::clone(file.require_definition()?);
         if definition.nodes.as_ref().is_some_and(|named| named != nodes) {
             return Err(Mistake::new("", 0..0, "the file's hosts are not the nodes of the plan"));
         }

@@ -34,7 +34,7 @@ use self::restraint::Restraint;
 use self::traffic::ExecutionTraffic;
 pub(crate) use self::traffic::TEARDOWN;
 use crate::plan::cases::Reason;
-use crate::plan::cluster_file::definition::TestOptions;
+use crate::plan::cluster_file::definition::{Definition, TestOptions};
 use crate::plan::suite::{SuiteEnd, SuiteReport};
 use crate::plan::test::TestPlan;
 use crate::plan::{Kind, Plan};
@@ -241,8 +241,7 @@ impl TestHost {
 
 /// Whether a test has anything to reach: a host that listens, or one that announces its readiness.
 fn has_server(plan: &Plan, world: &World) -> bool {
-    let definition = plan.cluster.as_ref().and_then(|file| file.parse().ok());
-    let mut servers = definition.iter().flat_map(|it| &it.roles).flat_map(|role| &role.servers);
+    let mut servers = plan.cluster_definition().into_iter().flat_map(Definition::servers);
     let mut hosts = plan.nodes.iter().filter_map(|node| world.find(node));
     servers.any(|server| server.first.ready.log.is_some())
         || hosts.any(|host| !world.listeners(host).is_empty())

@@ -35,8 +35,8 @@ pub use self::policy::without_faults;
 pub(crate) use self::policy::{LONG_RECOVERY, Policy};
 use self::runs::Runs;
 use crate::executor::{ExecuteError, Executor, Job};
+use crate::plan::Plan;
 use crate::plan::cases::{CaseResult, CaseVerdict, DataCheck, Flaw, Reason, Ruling};
-use crate::plan::{ClusterFile, Plan};
 use crate::run::CheckedPlan;
 use crate::run::test_host::{CaseFailure, CaseRun};
 use crate::verdict::{Conclusion, Sufficiency};
@@ -170,7 +170,7 @@ fn judge_clash<T>(
 /// Whether the test may fail under overlap. Files before version 4 keep that permission, for tests
 /// without cases.
 pub(super) fn may_clash(plan: &Plan, run: &Conclusion) -> bool {
-    let is_older = plan.cluster.iter().flat_map(ClusterFile::parse).all(|it| !it.is_isolated);
+    let is_older = plan.cluster_definition().is_none_or(|it| !it.is_isolated);
     is_older && !run.facts.account.test.cases.iter().any(CaseRun::is_named)
         || plan.test_options().accepts(&CaseResult::of_overlap(), CaseVerdict::Review)
 }

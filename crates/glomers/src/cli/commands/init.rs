@@ -135,7 +135,7 @@ impl Project<'_> {
         while let Some(trial) = recipe.next_trial(DEFAULT_FILE).map_err(unwritable)? {
             note(&format!("Observing {}.", trial.title));
             trial.files.write_private(&self.root).map_err(unwritable)?;
-            let file = cluster::of_text(&self.path(), trial.files.cluster.clone(), &[], has_run)?;
+            let file = cluster::of_text(&self.path(), &trial.files.cluster, &[], has_run)?;
             let plan = default_for_cluster(&file, self.sources)?;
             let end = cluster::observe(file, &plan, trial.filter())?;
             if !recipe.learn(trial).map_err(escaped)? {

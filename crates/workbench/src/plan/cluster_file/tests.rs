@@ -1,5 +1,7 @@
 use std::time::Duration;
 
+use serde_json::json;
+
 use super::template::{Names, Scope, Template};
 use super::*;
 use crate::plan::{Plan, numbered_nodes};
@@ -59,7 +61,7 @@ fn commands_are_split_as_in_a_shell_but_values_are_not() {
 /// Lints a file whose server has the command `line`, which starts at line 4, column 1.
 fn lint(line: &str) -> Result<Vec<Mistake>, Mistake> {
     let text = format!("version = 1\n[server.a]\nrun = '''\n{line} '''\n{CLIENT}");
-    ClusterFile::new("a.toml", text, Vec::new()).lint()
+    ClusterFile::parse("a.toml", &text, "")?.lint()
 }
 
 #[test]
@@ -223,8 +225,9 @@ fn mistakes_in_roles_have_a_line_and_a_column() {
         ("[test]\nrun = 't'\nfaults = ['kill']", (6, 11), "can choose this host"),
     ] {
         let text = format!("version = 2\n[host.api]\nrun = 'a'\n{lines}");
-        let file = ClusterFile::new("a.toml", text, Vec::new());
-        let mistake = file.check_faults(&["kill", "reset"], &["reset"]).expect_err(lines);
+        let file = ClusterFile::parse("a.toml", &text, "");
+        let checked = file.and_then(|file| file.check_faults(&["kill", "reset"], &["reset"]));
+        let mistake = checked.expect_err(lines);
         assert!(mistake.problem.contains(expected), "{lines}: {mistake}");
         assert_eq!((mistake.line, mistake.column), position, "{lines}: {mistake}");
     }
@@ -238,12 +241,33 @@ fn a_search_may_not_remove_the_last_host_of_a_role() {
         ("1\n[server.a]\nrun = 'a --join n2:80'", [true, true, false], 3),
         ("2\n[host.a]\nrun = 'a'\ncount = 3", [false, false, false], 3),
     ] {
-        let file = ClusterFile::new("a.toml", format!("version = {servers}\n{CLIENT}"), Vec::new());
+        let text = format!("version = {servers}\n{CLIENT}");
+        let file = ClusterFile::parse("a.toml", &text, "").expect(servers);
         let nodes = file.nodes().unwrap_or_else(|| numbered_nodes(3));
         let plan = Plan { nodes, cluster: Some(file), ..Plan::new("echo", 0) };
         assert_eq!([0, 1, 2].map(|index| plan.may_remove_node(index)), removable, "{servers}");
         assert_eq!(plan.min_node_count(), min_count, "{servers}");
     }
+}
+
+#[test]
+fn a_stored_file_is_parsed_once_for_all_its_copies() {
+    let text = format!("version = 4\n[host.db]\nrun = 'db'\n{CLIENT}");
+    let stored = json!({ "path": "a.toml", "text": text, "arguments": ["-v"] });
+    let file = ClusterFile::deserialize(&stored).expect("it has the keys of a file");
+    assert_eq!(file.nodes(), Some(vec!["db".into()]));
+    assert_eq!(json!(file), stored);
+
+    let copy = file.clone();
+    assert!(Arc::ptr_eq(file.require_definition().unwrap(), copy.require_definition().unwrap()));
+}
+
+#[test]
+fn a_stored_file_that_no_longer_parses_opens_and_keeps_its_mistake() {
+    let stored = json!({ "path": "a.toml", "text": "version = 4\nmeteor = 1" });
+    let file = ClusterFile::deserialize(&stored).expect("it has the keys of a file");
+    assert_eq!(json!(file), stored);
+    assert_eq!(file.require_definition().expect_err("the key is unknown").line, 2);
 }
 
 #[test]

@@ -95,15 +95,15 @@ impl fmt::Display for Assignment {
 }
 
 impl Rollout {
-    /// The start of a run. `None` for a regression test whose file has not been read yet.
-    pub(crate) fn of(plan: &Plan) -> Option<Self> {
+    /// The start of a run.
+    pub(crate) fn of(plan: &Plan) -> Self {
         let mut settings = Vec::new();
-        for setting in plan.varied_settings()? {
+        for setting in plan.varied_settings() {
             let index = setting.index_in(plan);
-            let hosts = plan.hosts_of(&setting).into_iter().map(|host| (host, index)).collect();
-            settings.push((setting, hosts));
+            let hosts = plan.hosts_of(setting).into_iter().map(|host| (host, index)).collect();
+            settings.push((setting.clone(), hosts));
         }
-        Some(Self { settings })
+        Self { settings }
     }
 
     /// Gives a host a value.
@@ -146,10 +146,9 @@ impl Rollout {
 }
 
 impl Plan {
-    /// The keys `vary`. `None` for a regression test whose file has not been read yet.
-    pub(crate) fn varied_settings(&self) -> Option<Vec<VariedSetting>> {
-        let Some(file) = &self.cluster else { return Some(Vec::new()) };
-        Some(file.parse().ok()?.varied)
+    /// The keys `vary` of its cluster file.
+    pub(crate) fn varied_settings(&self) -> &[VariedSetting] {
+        self.cluster_definition().map_or(&[], |definition| &definition.varied)
     }
 
     /// The hosts on which a setting may change.
@@ -161,19 +160,17 @@ impl Plan {
 
     /// The values with which its hosts start, except for defaults.
     pub(crate) fn non_default_values(&self) -> Vec<Assignment> {
-        let settings = self.varied_settings().unwrap_or_default();
-        let values = settings.iter().map(|it| (it.assignment(it.index_in(self)), it));
+        let values = self.varied_settings().iter().map(|it| (it.assignment(it.index_in(self)), it));
         values.filter(|(own, it)| own.value != it.default_value()).map(|(own, _)| own).collect()
     }
 
     /// Checks that the cluster file lists the plan's values.
     pub(crate) fn check_varied(&self) -> Result<(), String> {
-        if self.varied.is_empty() {
+        if self.has_unknown_cluster() {
             return Ok(());
         }
-        let Some(settings) = self.varied_settings() else { return Ok(()) };
         for (name, value) in &self.varied {
-            let setting = settings.iter().find(|setting| setting.name == *name);
+            let setting = self.varied_settings().iter().find(|setting| setting.name == *name);
             let index = setting.ok_or_else(|| missing_key(name)).and_then(|it| it.index_of(value));
             index.map_err(|problem| format!("the run has {name}={value}, but {problem}"))?;
         }

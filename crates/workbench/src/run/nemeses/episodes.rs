@@ -117,7 +117,7 @@ impl EpisodeRunner {
             not_before: Time::ZERO + plan.nemesis_delay,
             active: Vec::new(),
             command: None,
-            rollout: Rollout::of(plan)?,
+            rollout: Rollout::of(plan),
             is_silent: false,
             serving_count: endpoints.len(),
             endpoints,

@@ -50,7 +50,7 @@ pub(super) struct Operator {
 impl Operator {
     /// `None` unless the plan has the fault.
     pub(super) fn of(plan: &Plan) -> Option<Self> {
-        let mut commands = plan.has_fault(DEFINITION.name).then(|| plan.operator_commands())??;
+        let mut commands = plan.has_fault(DEFINITION.name).then(|| plan.operator_commands())?;
         if let Some(index) = plan.load.only_command.and_then(|it| it.checked_rem(commands.len())) {
             commands = vec![commands.swap_remove(index)];
         }

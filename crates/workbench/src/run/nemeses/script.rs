@@ -156,14 +156,15 @@ pub(crate) fn statements(
 pub(crate) fn of_plan(plan: &Plan) -> Result<Vec<Statement>, ScriptError> {
     let Some(script) = &plan.nemesis_script else { return Ok(Vec::new()) };
     let drivers = plan.drivers();
-    let commands = plan.operator_commands();
-    parse::statements(script.text(), &plan.nodes, &drivers, commands.as_deref(), Rollout::of(plan))
+    let commands = (!plan.has_unknown_cluster()).then(|| plan.operator_commands());
+    let rollout = (!plan.has_unknown_cluster()).then(|| Rollout::of(plan));
+    parse::statements(script.text(), &plan.nodes, &drivers, commands.as_deref(), rollout)
 }
 
 /// The statements of a script that may name any host of a plan.
 pub(crate) fn in_plan(text: &str, plan: &Plan) -> Result<Vec<Statement>, ScriptError> {
     let drivers = plan.drivers();
-    let commands = plan.operator_commands();
+    let commands = (!plan.has_unknown_cluster()).then(|| plan.operator_commands());
     parse::statements(text, &plan.nodes, &drivers, commands.as_deref(), None)
 }
 

@@ -139,7 +139,7 @@ pub(super) fn file_variables(
     let mut variables = Variables::new();
     for (path, span) in &environment.files {
         read_env_file(&file.directory().join(path), &mut variables)
-            .map_err(|problem| Mistake::new(&file.text, span.clone(), problem))?;
+            .map_err(|problem| Mistake::new(file.text(), span.clone(), problem))?;
     }
     Ok(variables)
 }
@@ -164,7 +164,7 @@ fn resolve(
     environment: &Environment,
     scope: Scope<'_>,
 ) -> Result<ServerCommand, Mistake> {
-    let mistake = |problem| Mistake::new(&file.text, command.span.clone(), problem);
+    let mistake = |problem| Mistake::new(file.text(), command.span.clone(), problem);
     let mut arguments = command.line.words(scope).map_err(mistake)?;
     let variables = variables(file, environment, scope)?;
     let search_path = variables.get("PATH").map(OsString::from);
@@ -176,7 +176,7 @@ fn resolve(
     let directory = environment.directory.as_ref().map(|(path, span)| {
         let path = scope.here.join(plain_path::decode(&path.text(scope)));
         let problem = format!("{} is not a directory", path.display());
-        if path.is_dir() { Ok(path) } else { Err(Mistake::new(&file.text, span.clone(), problem)) }
+        if path.is_dir() { Ok(path) } else { Err(Mistake::new(file.text(), span.clone(), problem)) }
     });
     Ok(ServerCommand {
         name: String::new(),

@@ -98,7 +98,7 @@ impl Exit {
     /// Like [`hint`](Self::hint), or else advice on the key `restart`.
     pub(crate) fn hint_in(&self, plan: &Plan) -> Option<&'static str> {
         self.hint().or_else(|| {
-            let definition = plan.cluster.as_ref()?.parse().ok()?;
+            let definition = plan.cluster_definition()?;
             let index = definition.nodes.as_ref()?.iter().position(|it| *it == self.report.node)?;
             Some(match definition.role_of(index).restart {
                 Some(_) => {

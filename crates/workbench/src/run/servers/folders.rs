@@ -72,7 +72,7 @@ pub(super) fn volumes(
             paths.push(path);
             continue;
         };
-        return Err(Mistake::new(&file.text, span.clone(), problem));
+        return Err(Mistake::new(file.text(), span.clone(), problem));
     }
     Ok(paths)
 }

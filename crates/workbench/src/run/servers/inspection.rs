@@ -72,8 +72,8 @@ pub struct Build {
 /// # Errors
 /// The first mistake in the file or in that command.
 pub fn build(file: &ClusterFile) -> Result<Option<Build>, Mistake> {
-    let Some(nodes) = file.parse()?.nodes else { return Ok(None) };
-    let servers = Servers::with_logs(file, &nodes, Logs::default())?;
+    let Some(nodes) = &file.require_definition()?.nodes else { return Ok(None) };
+    let servers = Servers::with_logs(file, nodes, Logs::default())?;
     let definition = &servers.definition;
     let test = servers.hosts.len() - 1;
     let Some(task) = &definition.role_of(test).build else { return Ok(None) };

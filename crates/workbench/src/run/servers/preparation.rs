@@ -74,7 +74,7 @@ pub fn prepare_for(
 ) -> Result<Vec<String>, PrepareError> {
     let times = &Times { date: plan.date, checkout: file.checkout(plan.date) };
     let (shared, warnings) = create_images(times, file, launcher, signal, on_start)?;
-    let definition = file.parse()?;
+    let definition = Arc::clone(file.require_definition()?);
     if definition.roles.iter().any(|role| role.tasks.contains_key(MIGRATE)) {
         on_start(MIGRATE);
         let world = new_world(definition.machine, times, signal);
@@ -125,7 +125,7 @@ fn create_images(
     on_start: &mut dyn FnMut(&str),
 ) -> Result<(Folders, Vec<String>), PrepareError> {
     let (mut images, mut warnings) = (Vec::new(), Vec::new());
-    let definition = file.parse()?;
+    let definition = Arc::clone(file.require_definition()?);
     let shared = folders::of(file, &definition, &launcher.directory, &[], None)?;
     folders::create_volumes(&shared, &[])
         .map_err(|it| not_copied("the files of `volumes`", &it))?;

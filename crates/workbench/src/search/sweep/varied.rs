@@ -23,10 +23,10 @@ pub(super) fn for_probe(plan: &Plan, limits: &Limits) -> Plan {
 /// The plan with the values that its upgrades lead to. `None` if it can have no upgrade.
 pub(super) fn upgraded(plan: &Plan) -> Option<Plan> {
     let mut upgraded = plan.clone();
-    for setting in plan.varied_settings().unwrap_or_default() {
-        if let Some(index) = next_index(plan, &setting) {
+    for setting in plan.varied_settings() {
+        if let Some(index) = next_index(plan, setting) {
             upgraded.varied.remove(&setting.name);
-            start_with(&mut upgraded, &setting, index);
+            start_with(&mut upgraded, setting, index);
         }
     }
     (upgraded.varied != plan.varied).then_some(upgraded)
@@ -44,8 +44,9 @@ pub(super) fn choose(plan: &mut Plan, limits: &Limits) -> Vec<String> {
 
     let mut choices = Vec::from_iter(plan.non_default_values().iter().map(ToString::to_string));
     if !plan.episodes.is_empty() && plan.nemesis_script.is_none() {
-        for setting in plan.varied_settings().unwrap_or_default() {
-            choices.extend(add_upgrade(plan, &setting));
+        let settings = plan.varied_settings().to_vec();
+        for setting in &settings {
+            choices.extend(add_upgrade(plan, setting));
         }
     }
     choices
@@ -56,7 +57,7 @@ fn open_settings(plan: &Plan, limits: &Limits) -> Vec<VariedSetting> {
     if limits.swarm == Swarm::NONE {
         return Vec::new();
     }
-    let mut settings = plan.varied_settings().unwrap_or_default();
+    let mut settings = plan.varied_settings().to_vec();
     settings.retain(|setting| {
         let is_scripted = setting.rolling.is_some() && plan.nemesis_script.is_some();
         !plan.varied.contains_key(&setting.name) && !is_scripted
@@ -136,10 +137,10 @@ mod tests {
 
     fn chosen(keys: &str, seed: u64, swarm: Swarm) -> Plan {
         let text = format!("version = 4\nclient.run = 'c'\n[host.db]\ncount = 3\n{keys}");
-        let file = ClusterFile::new("/cluster.toml", text, Vec::new());
+        let file = ClusterFile::parse("/cluster.toml", &text, "").expect("the file is valid");
         let episodes = vec![Episode::observing("db", Phase::Restart); 2];
         let mut plan = Plan {
-            nodes: file.nodes().expect("the file is valid"),
+            nodes: file.nodes().expect("the file has roles"),
             cluster: Some(file),
             episodes: Episodes::new(episodes, Duration::ZERO),
             ..Plan::new("lin-kv", seed)
@@ -174,7 +175,7 @@ mod tests {
             for seed in 0..100 {
                 let keys = format!("run = 'db {{v}}'\nvary.v = [1, 2, 3]\n{key}");
                 let plan = chosen(&keys, seed, Swarm::ALL);
-                let mut rollout = Rollout::of(&plan).expect("the file is valid");
+                let mut rollout = Rollout::of(&plan);
                 let changes = plan.episodes.list.iter().filter_map(|it| it.change.as_ref());
                 for (host, value) in changes.clone() {
                     assert_eq!(rollout.change(host, value), Ok(()));

@@ -271,7 +271,7 @@ impl<'a> Selector<'a> {
     fn attempt(&mut self) -> Result<Attempt, CliError> {
         let text = self.project.write(&self.draft)?.cluster;
         let is_quiet = std::mem::replace(&mut self.has_warned, true);
-        let mut file = cluster::of_text(&self.project.path(), text, &[], is_quiet)?;
+        let mut file = cluster::of_text(&self.project.path(), &text, &[], is_quiet)?;
         // A repair needs the name of a missing database, and this run is not stored.
         file.private_variables.clear();
         let plan = default_for_cluster(&file, self.project.sources)?;

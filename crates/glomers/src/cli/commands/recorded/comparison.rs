@@ -148,7 +148,7 @@ impl<'a> Original<'a> {
     /// A row for the programs that only the replay has executed, and for another cluster file.
     fn new_programs(&self, run: &RunFile, plan: &CheckedPlan, replayed: &Report) -> String {
         let clusters = plan.cluster.iter().zip(&run.plan.cluster);
-        let edited = clusters.filter(|(present, recorded)| present.text != recorded.text);
+        let edited = clusters.filter(|(present, recorded)| present.text() != recorded.text());
         let mut paths: Vec<PathBuf> = edited.map(|(present, _)| present.path.clone()).collect();
         if let Some((present, recorded)) =
             Project::read(&replayed.directory).zip(self.project.as_ref())

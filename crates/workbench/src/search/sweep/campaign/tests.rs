@@ -18,8 +18,8 @@ const TEST: &str = "[test]\nrun = 'test'";
 
 fn cluster(workload: &str, keys: &str, driver: &str) -> Plan {
     let text = format!("version = 4\n[host.db]\nrun = 'db'\ncount = 3\n{keys}\n{driver}");
-    let file = ClusterFile::new("/cluster.toml", text, Vec::new());
-    let nodes = file.nodes().expect("the file is valid");
+    let file = ClusterFile::parse("/cluster.toml", &text, "").expect("the file is valid");
+    let nodes = file.nodes().expect("the file has roles");
     Plan { nodes, concurrency: 3, cluster: Some(file), ..Plan::new(workload, 0) }
 }
 

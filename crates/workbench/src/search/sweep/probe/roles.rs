@@ -24,7 +24,7 @@ impl Role {
     /// The roles that have replicas, files or operator commands.
     pub(in crate::search::sweep) fn all(plan: &Plan, subject: &Subject) -> Vec<Self> {
         let (hosts, replicas) = (plan.hosts(), replicas(plan));
-        let commands = plan.operator_commands().unwrap_or_default();
+        let commands = plan.operator_commands();
         let hosts = Vec::from_iter(hosts.iter().filter(|host| !host.kind.is_driver()));
         let roles = hosts.chunk_by(|one, other| one.role == other.role).map(|hosts| {
             let (host, may_kill) = (hosts[0].clone(), subject.survives_kills(plan, hosts[0]));

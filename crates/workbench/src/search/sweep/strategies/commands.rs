@@ -47,7 +47,7 @@ fn at_random(turn: &Turn<'_>) -> Draft {
     faults.retain(|fault| setup.allows(fault) && !is_useless(*fault));
     faults.extend(faults.contains(&KILL).then_some(KILL));
     // A round has all commands together, and then each alone. Each round shifts the faults by one.
-    let choices = 1 + setup.base.operator_commands().map_or(0, |commands| commands.len());
+    let choices = 1 + setup.base.operator_commands().len();
     let (round, choice) = (turn.number as usize / choices, turn.number as usize % choices);
     let fault = (round + choice).checked_rem(faults.len()).map(|index| faults[index]);
     let mut plan = turn.begin(fault.as_slice());
@@ -65,8 +65,7 @@ fn at_random(turn: &Turn<'_>) -> Draft {
 
 /// Each command gets one fault before any gets the next.
 fn trials(setup: &Setup, survey: &Survey) -> Vec<Trial> {
-    let (hosts, commands) =
-        (setup.base.hosts(), setup.base.operator_commands().unwrap_or_default());
+    let (hosts, commands) = (setup.base.hosts(), setup.base.operator_commands());
     let mut trials = Vec::new();
     for fault in IN_COMMANDS {
         for (index, command) in commands.iter().cloned().enumerate() {

@@ -15,8 +15,8 @@ fn system(keys: &str, is_durable: bool) -> (Plan, Limits, Subject) {
         "version = 4\n[host.db]\nrun = 'db'\noperator.compact = 'compact'\n{keys}\n\
          [client]\nrun = 'client'"
     );
-    let file = ClusterFile::new("/cluster.toml", text, Vec::new());
-    let nodes = file.nodes().expect("the file is valid");
+    let file = ClusterFile::parse("/cluster.toml", &text, "").expect("the file is valid");
+    let nodes = file.nodes().expect("the file has roles");
     let plan = Plan { nodes, cluster: Some(file), ..Plan::new("lin-kv", 0) };
     let mut subject = Subject::default();
     subject.durable_roles.extend(is_durable.then(|| ("db".to_owned(), true)));
