@@ -19,6 +19,7 @@ pub use crate::plan::cluster_file::variables::{
 };
 pub use crate::plan::failure_stack::FailureStack;
 pub use crate::plan::project::{CONFIG_FILE, project_root};
+pub use crate::plan::script::length::fit_time_limit;
 pub use crate::plan::service::Survey;
 pub use crate::plan::suite::{
     CaseReport, CaseStatus, GROUP_SEPARATOR, Message, NESTED_CLASS_SEPARATOR, SuiteEnd, SuiteReport,
@@ -27,7 +28,6 @@ pub use crate::plan::test::TestPlan;
 pub use crate::regressions::kept_fault::KeptFault;
 pub use crate::run::account::{Account, CommandTally};
 pub use crate::run::cluster::snapshots::StateLine;
-pub use crate::run::nemeses::script::length::fit_time_limit;
 pub use crate::run::replay::triggers::{has_single_fault, with_triggers};
 pub use crate::run::servers::command::TERMINATE;
 pub use crate::run::servers::folders::VOLUMES;

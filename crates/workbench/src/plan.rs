@@ -1,9 +1,10 @@
 //! The plan of a run: the command-line options, with defaults filled in.
 //!
-//! A [`Plan`] is plain data, which knows workloads and faults only by name.
+//! A [`Plan`] is plain data, which knows workloads and random faults only by name.
 //! [`CheckedPlan`](crate::run::CheckedPlan) validates it against them.
 //!
 //! - [`settings`]: the options that belong to a workload or a fault;
+//! - [`script`]: faults with their times;
 //! - [`expectation`]: limits for the metrics of a run;
 //! - [`span`]: durations as text; [`Date`]: when a run begins;
 //! - [`document`]: TOML input files and their errors; `project`: the files around a test;
@@ -17,12 +18,12 @@ pub mod document;
 pub(crate) mod episodes;
 pub mod expectation;
 pub(crate) mod failure_stack;
-mod fault_script;
 pub(crate) mod hosts;
 mod operations;
 pub(crate) mod project;
 pub(crate) mod redundancy;
 mod schedule;
+pub mod script;
 pub(crate) mod service;
 pub mod settings;
 pub mod span;
@@ -45,12 +46,12 @@ pub use self::cluster_file::ClusterFile;
 pub use self::date::{Date, DateError};
 use self::episodes::Episodes;
 use self::expectation::Expectation;
-pub use self::fault_script::FaultScript;
 pub use self::hosts::HostKind;
 pub(crate) use self::hosts::{Kind, OperatorCommand, PlannedHost};
 pub use self::operations::PlannedOperation;
 use self::redundancy::Redundancy;
 pub use self::schedule::{PlannedDelay, Schedule};
+pub use self::script::FaultScript;
 use self::settings::Settings;
 use self::test::TestPlan;
 pub use self::workload_file::WorkloadFile;

@@ -143,7 +143,7 @@ impl Simulation {
             replay: Replay::of_recorded_run(&plan, &history, &conclusion.faults)
                 .unwrap_or_else(|error| panic!("this run can't be replayed: {error}")),
             history,
-            faults: conclusion.faults.text().to_owned(),
+            faults: conclusion.faults.to_string(),
             journal,
             trail: conclusion.trail,
             trace_hash: conclusion.trace_hash,

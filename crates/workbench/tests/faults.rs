@@ -368,20 +368,20 @@ fn the_faults_of_a_run_are_recovered_from_any_prefix_of_its_history() {
         let plan = CheckedPlan::new(Plan {
             nodes: numbered_nodes(5),
             nemesis: vec!["slow".to_owned()],
-            nemesis_script: Some(FaultScript::new(script)),
+            nemesis_script: Some(FaultScript::from_text(script)),
             settings: serde_json::from_str(r#"{"nemesis-slow-delay":"70"}"#).expect("it is a map"),
             ..Plan::new("echo", seed)
         });
         let plan = plan.expect("the plan is valid");
         let outcome = simulation.run(Gossip::router);
         let recovered = |history| nemeses::script::of_history(&plan, history);
-        assert_eq!(recovered(&outcome.history).text(), outcome.faults, "seed {seed}");
+        assert_eq!(recovered(&outcome.history).to_string(), outcome.faults, "seed {seed}");
 
         let half = &outcome.history[..outcome.history.len() / 2];
         let starts = |script: &str| -> Vec<String> {
             script.lines().filter_map(|line| Some(line.split(' ').nth(1)?.to_owned())).collect()
         };
-        let early = starts(recovered(half).text());
+        let early = starts(&recovered(half).to_string());
         assert!(early.len() > 10 && starts(&outcome.faults).starts_with(&early), "seed {seed}");
     }
 }

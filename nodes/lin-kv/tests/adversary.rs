@@ -41,7 +41,7 @@ fn every_attack_is_a_statement_that_replays_exactly() {
         let plan = Plan { nodes: numbered_nodes(3), ..Plan::new("lin-kv", seed) };
         let plan = CheckedPlan::new(plan).expect("the plan is valid");
         let recovered = nemeses::script::of_history(&plan, &outcome.history);
-        assert_eq!(recovered.text(), outcome.faults, "seed {seed}");
+        assert_eq!(recovered.to_string(), outcome.faults, "seed {seed}");
         verbs.extend(faults(&outcome).iter().map(|fault| fault[0].to_owned()));
     }
     for verb in ["cut", "hold", "kill"] {

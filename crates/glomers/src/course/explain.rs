@@ -12,6 +12,7 @@ pub(crate) mod terms;
 
 use std::fmt::Write as _;
 
+use glomers_workbench::plan::script;
 use glomers_workbench::plan::settings::Setting;
 use glomers_workbench::run::nemeses;
 use glomers_workbench::workloads;
@@ -26,7 +27,7 @@ const SCRIPT: &str = "nemesis-script";
 pub fn topics() -> impl Iterator<Item = (&'static str, &'static str)> {
     let services = glomers_world::services::ALL.iter().map(|service| (service.name, service.doc));
     let faults = nemeses::definitions().map(|fault| (fault.name, fault.doc));
-    services.chain(faults).chain([(SCRIPT, nemeses::script::DOC)])
+    services.chain(faults).chain([(SCRIPT, script::DOC)])
 }
 
 /// The names of all topics, and a sentence for each.
@@ -67,7 +68,7 @@ pub fn page(topic: &str) -> Option<String> {
     let mut page = format!("{}\n", wrap::paragraphs(&format!("{name}: {doc}")));
     match services::find(name) {
         Some(explanation) => explanation.write(&mut page),
-        None if name == SCRIPT => page.push_str(nemeses::script::EXPLANATION),
+        None if name == SCRIPT => page.push_str(script::EXPLANATION),
         None => {
             let fault = nemeses::find(name)?;
             let _ = write!(page, "\n{}\n", wrap::paragraphs(fault.explanation));

@@ -39,8 +39,8 @@ pub(crate) fn write_reports(
     mode: Mode,
 ) -> Result<(), PublishError> {
     let title = format!("{}, seed {}", plan.workload, plan.seed);
-    if !conclusion.faults.text().is_empty() {
-        directory.write(files::FAULTS, conclusion.faults.text())?;
+    if !conclusion.faults.is_empty() {
+        directory.write(files::FAULTS, conclusion.faults.to_string())?;
     }
     // The playground draws the run from its journal, and loads faster without these pictures.
     if cfg!(target_family = "wasm") {

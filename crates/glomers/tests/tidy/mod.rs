@@ -3,6 +3,7 @@
 mod builds;
 mod journal;
 mod modules;
+mod parsers;
 mod rulings;
 mod style;
 mod wording;

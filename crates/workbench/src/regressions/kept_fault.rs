@@ -15,16 +15,16 @@ use glomers_protocol::NodeId;
 use crate::executor::progress::location;
 use crate::executor::{ExecuteError, Executor};
 use crate::plan::cluster_file::TEST;
+use crate::plan::script::{Fault, Selector, Start, Statement, Trigger, TriggerEvent};
 use crate::plan::service::{PointKind, role};
 use crate::plan::suite::aliases;
 use crate::plan::test::{CaseScope, Ending};
-use crate::plan::{Plan, PlannedHost};
+use crate::plan::{FaultScript, Plan, PlannedHost};
 use crate::run::CheckedPlan;
 use crate::run::account::Account;
-use crate::run::nemeses::script::{self, Start, Statement, Trigger, TriggerEvent};
 use crate::run::replay::Replay;
 use crate::run::replay::triggers::common_trigger;
-use crate::run::requests::{Entry, Exchange, Selector, StatementDigest};
+use crate::run::requests::{Entry, Exchange, StatementDigest};
 use crate::search::judge::Run;
 use crate::search::service::baseline::ProbeError;
 use crate::search::service::profile::{TestProfile, expectations};
@@ -90,7 +90,7 @@ impl KeptFault {
         // The constant keeps this module out of the playground's download.
         let plan =
             replay.origin().filter(|_| glomers_world::HAS_SUPERVISOR && replay.is_planned())?;
-        let statements = script::of_plan(&plan).ok()?.into_iter();
+        let statements = plan.nemesis_script.as_ref()?.statements()?.iter().cloned();
         let (timed, aimed): (Vec<_>, Vec<_>) =
             statements.partition(|statement| matches!(statement.start, Start::At(_)));
         // A run of the probe has faults at several requests.
@@ -164,7 +164,7 @@ impl KeptFault {
     /// The run without the fault. It also shows the work that follows an execution.
     fn observing(&self, plan: &Plan, execution: Duration) -> Result<CheckedPlan, ExecuteError> {
         let mut plan = Plan {
-            nemesis_script: Some(script::write(&self.timed)),
+            nemesis_script: Some(FaultScript::new(&self.timed[..])),
             time_limit: 2 * execution + plan.recovery,
             ..plan.clone()
         };
@@ -184,7 +184,7 @@ impl KeptFault {
             let mut own = account.test.cases.iter().filter(|case| Some(&case.name) == in_suite);
             in_suite.is_none() || own.any(|case| case.period.contains(&entry.at))
         };
-        let roles = |trigger: &Trigger| hosts(trigger).map(|host| role(&self.hosts, host));
+        let roles = |trigger: &Trigger| trigger.hosts().map(|host| role(&self.hosts, host));
         let is_event = |entry: &Entry| {
             self.trigger_like(entry).is_some_and(|it| roles(&it) == roles(&self.trigger))
                 && is_of_case(entry)
@@ -300,16 +300,17 @@ impl KeptFault {
         let event = entries.last()?;
         let mut new = self.trigger_like(event)?;
         new.count = entries.iter().filter(|entry| counts(&new, entry)).count() as u64;
-        let moved =
-            swap_hosts(script::write(&self.aimed).text(), hosts(&self.trigger), hosts(&new));
-        let mut aimed = script::in_plan(&moved, plan).ok()?;
+        let mut aimed = self.aimed.clone();
         for statement in &mut aimed {
+            if let Some(fault) = &mut statement.fault {
+                swap_hosts(fault, self.trigger.hosts(), new.hosts());
+            }
             if let Start::When { trigger, .. } = &mut statement.start {
                 trigger.clone_from(&new);
             }
         }
         let mut plan = Plan {
-            nemesis_script: Some(script::write(&[self.timed.clone(), aimed].concat())),
+            nemesis_script: Some(FaultScript::new([self.timed.clone(), aimed].concat())),
             time_limit: plan.time_limit + event.at,
             ..plan.clone()
         };
@@ -320,7 +321,7 @@ impl KeptFault {
 
 impl fmt::Display for KeptFault {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let [own, peer] = hosts(&self.trigger).map(|host| role_or_name(&self.hosts, host));
+        let [own, peer] = self.trigger.hosts().map(|host| role_or_name(&self.hosts, host));
         match self.trigger.event {
             TriggerEvent::Request { is_reply: true, .. } => {
                 write!(formatter, "replies from {own} to {peer}")?;
@@ -340,11 +341,6 @@ fn role_or_name<'a>(hosts: &'a [PlannedHost], host: &'a NodeId) -> &'a str {
     }
 }
 
-/// The host of a trigger, and its peer if it has one, or else the same host again.
-fn hosts(Trigger { node, event, .. }: &Trigger) -> [&NodeId; 2] {
-    [node, if let TriggerEvent::Request { peer, .. } = event { peer } else { node }]
-}
-
 /// Whether a trigger counts this entry.
 fn counts(Trigger { node, event, .. }: &Trigger, entry: &Entry) -> bool {
     match entry.kind {
@@ -353,21 +349,22 @@ fn counts(Trigger { node, event, .. }: &Trigger, entry: &Entry) -> bool {
     }
 }
 
-/// A script in which the `old` hosts have changed places with other replicas of their roles.
-fn swap_hosts(script: &str, old: [&NodeId; 2], new: [&NodeId; 2]) -> String {
-    const SEPARATORS: [char; 3] = [' ', ',', '\n'];
-    let swap = |piece: &str| {
-        let word = piece.trim_end_matches(SEPARATORS);
-        let mut pairs = old.iter().zip(&new).chain(new.iter().zip(&old));
-        let other = pairs.find(|(from, _)| from.as_str() == word).map(|(_, to)| to.as_str());
-        [other.unwrap_or(word), &piece[word.len()..]].concat()
-    };
-    script.split_inclusive(SEPARATORS).map(swap).collect()
+/// Makes the `old` hosts of a fault change places with other replicas of their roles.
+fn swap_hosts(fault: &mut Fault, old: [&NodeId; 2], new: [&NodeId; 2]) {
+    fault.replace_hosts(&|host| {
+        let mut pairs = old.into_iter().zip(new).chain(new.into_iter().zip(old));
+        if let Some((_, other)) = pairs.find(|(from, _)| *from == host) {
+            host.clone_from(other);
+        }
+    });
 }
 
 #[cfg(test)]
 mod tests {
+    use std::slice;
+
     use super::*;
+    use crate::plan::script::BadLinks;
 
     #[test]
     fn a_host_without_a_role_goes_by_its_name() {
@@ -380,7 +377,9 @@ mod tests {
     #[test]
     fn a_fault_follows_its_request_to_another_replica() {
         let [one, other, db] = ["api-1", "api-2", "db"].map(NodeId::from);
-        let moved = swap_hosts("cut api-1 from api-10, api-2, db\n", [&one, &db], [&other, &db]);
-        assert_eq!(moved, "cut api-2 from api-10, api-1, db\n");
+        let peers = ["api-10", "api-2", "db"].map(NodeId::from);
+        let mut fault = Fault::Cut(BadLinks::between(slice::from_ref(&one), &peers));
+        swap_hosts(&mut fault, [&one, &db], [&other, &db]);
+        assert_eq!(fault.to_string(), "cut api-2 from api-1, api-10, db");
     }
 }

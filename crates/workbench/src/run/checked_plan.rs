@@ -11,12 +11,13 @@ use glomers_check::{Mode, Operation};
 use glomers_world::{MAX_TCP_NODES, client_name};
 
 use super::nemeses;
-use super::nemeses::script::{self, ScriptError, Statement};
 use super::registry::find_setting;
+use crate::plan::document::Mistake;
+use crate::plan::script::Statement;
 use crate::plan::settings::SettingError;
 use crate::plan::span::Span;
 use crate::plan::{
-    ClusterFile, Date, HostKind, Plan, PlannedDelay, PlannedOperation, name_problem,
+    ClusterFile, Date, FaultScript, HostKind, Plan, PlannedDelay, PlannedOperation, name_problem,
 };
 use crate::workloads::{self, Definition, Workload, WorkloadError};
 
@@ -42,7 +43,7 @@ pub enum PlanError {
     Varied(String),
     /// The fault script is invalid.
     #[error("the fault script, {0}")]
-    Script(#[from] ScriptError),
+    Script(#[from] Mistake),
     /// The workload has no such operation.
     #[error("{workload} has no operation `{operation}`. Write {expected}.")]
     Operation {
@@ -88,7 +89,6 @@ pub const MAX_CLIENTS: usize = 100_000;
 pub struct CheckedPlan {
     plan: Plan,
     definition: &'static Definition,
-    faults: Vec<Statement>,
     /// For the replay of a recorded run, the entries of the nemesis in that run's history.
     pub(super) recorded_steps: Vec<Operation>,
 }
@@ -98,21 +98,22 @@ impl CheckedPlan {
     ///
     /// # Errors
     /// The first problem found.
-    pub fn new(plan: Plan) -> Result<Self, PlanError> {
+    pub fn new(mut plan: Plan) -> Result<Self, PlanError> {
         let definition = workloads::of(&plan)?;
         check_values(&plan)?;
         plan.check_varied().map_err(PlanError::Varied)?;
-        let faults = script::of_plan(&plan)?;
+        plan.check_script()?;
         for (name, value) in plan.settings.entries() {
             find_setting(name, &plan)?.check(value)?;
         }
         if let Some(operations) = &plan.operations {
             check_operations(operations, definition, &plan)?;
         }
-        if plan.has_tcp() {
-            check_addresses(&plan, &faults)?;
+        let checked = Self { definition, plan, recorded_steps: Vec::new() };
+        if checked.has_tcp() {
+            check_addresses(&checked)?;
         }
-        Ok(Self { definition, faults, plan, recorded_steps: Vec::new() })
+        Ok(checked)
     }
 
     /// Checks a plan on behalf of a function that accepts an unchecked one.
@@ -136,13 +137,13 @@ impl CheckedPlan {
 
     /// The statements of its script.
     pub(crate) fn faults(&self) -> &[Statement] {
-        &self.faults
+        let Some(script) = &self.nemesis_script else { return &[] };
+        script.statements().expect("the check has parsed the script")
     }
 
     /// Replaces the fault script with these statements.
     pub(crate) fn with_faults(mut self, faults: Vec<Statement>) -> Self {
-        self.plan.nemesis_script = (!faults.is_empty()).then(|| script::write(&faults));
-        self.faults = faults;
+        self.plan.nemesis_script = (!faults.is_empty()).then(|| FaultScript::new(faults));
         self
     }
 
@@ -179,8 +180,8 @@ impl CheckedPlan {
         self.plan.nodes = cluster.nodes().unwrap_or(self.plan.nodes);
         self.plan.cluster = Some(cluster);
         self.plan.check_varied().map_err(PlanError::Varied)?;
-        self.faults = script::of_plan(&self.plan)?;
-        check_addresses(&self.plan, &self.faults).map(|()| self)
+        self.plan.reparse_script()?;
+        check_addresses(&self).map(|()| self)
     }
 
     /// The same test with another seed.
@@ -270,10 +271,11 @@ fn check_values(plan: &Plan) -> Result<(), PlanError> {
 }
 
 /// Checks that each host of a plan with simulated TCP can get an address and a name at the start.
-fn check_addresses(plan: &Plan, faults: &[Statement]) -> Result<(), PlanError> {
+fn check_addresses(plan: &CheckedPlan) -> Result<(), PlanError> {
     let expected = "must be at most 255 with simulated TCP";
     check_range("the number of nodes", expected, &plan.nodes.len(), 1..=MAX_TCP_NODES)?;
-    let scripted = faults.iter().filter_map(|statement| Some(statement.fault.as_ref()?.name()));
+    let scripted =
+        plan.faults().iter().filter_map(|statement| Some(statement.fault.as_ref()?.name()));
     let mut names = scripted.chain(plan.nemesis.iter().map(String::as_str));
     if names.any(|name| name == "membership") {
         return Err(PlanError::OutOfRange {

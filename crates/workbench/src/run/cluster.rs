@@ -32,7 +32,6 @@ pub(crate) use self::commands::CommandOutcome;
 use self::commands::Execution;
 pub(crate) use self::exits::Circumstances;
 pub(crate) use self::hardware::NodeKind;
-pub(crate) use self::host::DiskFault;
 use self::host::{Host, Membership, State};
 pub use self::machines::LINK_FAULTS;
 use self::membership::Changes;

@@ -4,7 +4,7 @@
 //! `--nemesis-interval`. Each has its own schedule and random stream, so disabling one does not
 //! affect the others. The `adversary` reacts to the traffic instead, or follows the `episodes` of a
 //! sweep. A [`script`] lists faults with their times. In each case a fault is a value, which
-//! `fault` injects and heals. The faults of any run can be written as a script that replays them.
+//! `fault` injects and heals. Every run records its faults as a script that replays them.
 //!
 //! An aimed fault waits for its moment with the `watcher`, and an attack proceeds in `stages`.
 
@@ -23,7 +23,6 @@ mod flaky;
 mod host_actions;
 mod kill;
 mod late;
-mod links;
 mod loss;
 mod membership;
 mod one_way;
@@ -55,11 +54,9 @@ use glomers_protocol::NodeId;
 use glomers_world::World;
 
 use self::adversary::{Adversary, Order};
-pub(crate) use self::connection::ConnectionFault;
 pub(crate) use self::description::Targets;
 pub use self::description::describe;
 use self::episodes::EpisodeRunner;
-pub(crate) use self::fault::Fault;
 use self::fault::Injection;
 pub(crate) use self::host_actions::NO_EFFECT;
 use self::late::LateMessages;
@@ -68,7 +65,7 @@ use self::operator::Operator;
 pub(crate) use self::requirements::check;
 pub use self::requirements::check_real_time;
 use self::schedule::Schedule;
-use self::script::{Request, ScriptRun, Start, Statement};
+use self::script::{Request, ScriptRun};
 use self::stall::Stalls;
 pub(crate) use self::stall::stalling;
 use super::CheckedPlan;
@@ -76,6 +73,7 @@ use super::account::{InjectedFault, Omission};
 use super::cluster::{Cluster, NodeKind};
 use super::requests::Decoder;
 use crate::plan::episodes::Outcome;
+use crate::plan::script::{Fault, Start, Statement};
 use crate::plan::settings::{Setting, Settings};
 use crate::plan::span::Span;
 use crate::plan::{FaultScript, Plan};
@@ -449,7 +447,7 @@ impl Nemesis {
 
     /// The faults so far, as a script that replays them.
     pub(crate) fn script(&self) -> FaultScript {
-        script_of(&self.record)
+        FaultScript::new(statements_of(&self.record))
     }
 
     /// Executes the adversary's next order. In the history, both ends of an attack quote its
@@ -479,7 +477,7 @@ impl Nemesis {
     }
 }
 
-fn script_of(record: &[Recorded]) -> FaultScript {
+fn statements_of(record: &[Recorded]) -> Vec<Statement> {
     let statement = |recorded: &Recorded| Statement {
         start: Start::At(recorded.start.since(Time::ZERO)),
         lasts: recorded
@@ -491,7 +489,7 @@ fn script_of(record: &[Recorded]) -> FaultScript {
     // The statement of a stall begins before the stall is recorded.
     let mut record: Vec<&Recorded> = record.iter().collect();
     record.compact_sort_by_key(|recorded| recorded.start);
-    script::write(&record.into_iter().map(statement).collect::<Vec<_>>())
+    record.into_iter().map(statement).collect()
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@
 //!
 //! Each line is a comment, the plan (once, as JSON, without its operations and faults), a
 //! [`PlannedOperation`], a [`PlannedDelay`], or a fault statement in the language of
-//! [`crate::run::nemeses::script`]. Under virtual time the same file gives the same run. The seed
+//! [`crate::plan::script`]. Under virtual time the same file gives the same run. The seed
 //! still determines the nodes' random numbers and, unless the plan has explicit delays, the delays
 //! of messages.
 //!
@@ -107,12 +107,12 @@ impl Replay {
     /// Makes a replay of a plan, without random operations and random faults.
     pub(crate) fn new(plan: Plan) -> Result<Self, PlanError> {
         let is_outdated = stored::is_outdated(&plan);
-        let plan = stored::relabeled(plan);
+        let mut plan = stored::relabeled(plan);
         // The failures of a test are judged again, with the time that its sweep has allowed.
         let waits_for_recovery = plan.load.waits_for_recovery && plan.test_rules.is_lenient;
         // With its trigger, a replay can become the regression test of a planned fault.
         let is_planned =
-            plan.load.is_planned && script::of_plan(&plan)?.iter().any(triggers::is_aimed);
+            plan.load.is_planned && plan.check_script()?.iter().any(triggers::is_aimed);
         let plan = CheckedPlan::new(Plan {
             operations: Some(plan.operations.unwrap_or_default()),
             nemesis: Vec::new(),
@@ -144,7 +144,7 @@ impl Replay {
         // the time limit.
         operations.retain(|operation| operation.at < plan.time_limit && !is_final(operation));
         let nemesis_script = Some(faults.clone());
-        let recorded = script::in_plan(script::of_history(plan, history).text(), plan);
+        let recorded = script::recorded_statements(plan, history);
         let stalls_threads = stalling(plan) == Stalling::Anywhere;
         let mut plan = Plan::clone(plan);
         let mut origin = Plan { fail_fast: true, ..plan.clone() };
@@ -161,7 +161,7 @@ impl Replay {
         let operations = Some(operations);
         let mut replay = Self::new(Plan { operations, nemesis_script, stalls_threads, ..plan })?;
         // The history does not describe faults that were edited.
-        let recorded = recorded.iter().flatten().map(|statement| &statement.fault);
+        let recorded = recorded.iter().map(|statement| &statement.fault);
         if recorded.eq(replay.plan.faults().iter().map(|statement| &statement.fault)) {
             let steps = history.iter().filter(|entry| entry.process == Process::Nemesis);
             replay.plan.recorded_steps = steps.cloned().collect();
@@ -261,7 +261,13 @@ impl Replay {
     /// # Errors
     /// As [`CheckedPlan::with_cluster`].
     pub fn with_cluster(&self, cluster: ClusterFile) -> Result<Self, PlanError> {
-        Ok(self.with_plan(self.plan.clone().with_cluster(cluster)?))
+        let mut replay = self.with_plan(self.plan.clone().with_cluster(cluster)?);
+        if let Some((mut origin, bare)) = replay.origin().zip(replay.origin.as_mut()) {
+            // The replay does not need the origin. A search checks it, and reports this mistake.
+            _ = origin.reparse_script();
+            bare.nemesis_script = origin.nemesis_script;
+        }
+        Ok(replay)
     }
 
     /// The same run with another seed for its remaining random choices.
@@ -305,7 +311,8 @@ impl fmt::Display for Replay {
         let bare = Plan { operations: None, nemesis_script: None, delays, ..self.plan().clone() };
         formatter.write_str(&json_line("plan", &bare))?;
         let operations = self.plan.operations.iter().flatten();
-        let mut lines: Vec<(Duration, String)> = script::timed_lines(self.plan.faults()).collect();
+        let faults = self.plan.faults().iter();
+        let mut lines = Vec::from_iter(faults.map(|it| (it.listed_time(), it.to_string())));
         lines.extend(operations.map(|operation| (operation.at, operation.to_string())));
         lines
             .extend(self.plan.delays.iter().flatten().map(|delay| (delay.0.at, delay.to_string())));
@@ -356,7 +363,7 @@ impl FromStr for Replay {
         if !delays.is_empty() {
             plan.delays = Some(delays);
         }
-        plan.nemesis_script = Some(FaultScript::new(faults));
+        plan.nemesis_script = Some(FaultScript::from_text(faults));
         let replay = Self::new(plan).map_err(|error| match error {
             PlanError::Operation { place, .. } => {
                 ReplayError::Line { line: lines_of_operations[place], problem: error.to_string() }
@@ -371,7 +378,8 @@ impl FromStr for Replay {
         let replay = replay.with_origin(Some(origin)).with_search(search.map(|(_, search)| search));
         match replay.origin().map(CheckedPlan::new) {
             Some(Err(error)) => Err(ReplayError::Line { line, problem: error.to_string() }),
-            _ => Ok(replay),
+            Some(Ok(origin)) => Ok(replay.with_origin(Some(origin.into_plan()))),
+            None => Ok(replay),
         }
     }
 }

@@ -34,6 +34,7 @@ pub(super) use self::log::RequestLog;
 pub(crate) use self::retries::{RETRY_WINDOW, Retries};
 pub(crate) use self::statement::StatementDigest;
 pub(crate) use self::status::Status;
+use crate::plan::script::Selector;
 use crate::plan::service::PointKind;
 
 const SHAPE_BYTES: usize = 512;
@@ -74,14 +75,6 @@ struct FirstWords {
     name: String,
     /// Its first words without punctuation and digits, or else its size.
     shape: String,
-}
-
-/// How a script selects requests.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Selector {
-    /// By the beginning of their name, as a sweep does.
-    Point(String),
-    FirstWords(String),
 }
 
 impl Entry {

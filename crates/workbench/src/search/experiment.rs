@@ -56,7 +56,7 @@ fn test_faults(
     run_without_faults: &mut dyn FnMut(&CheckedPlan) -> Option<Conclusion>,
 ) {
     let is_small = message_count(conclusion) <= MAX_MESSAGES && plan.nodes.len() <= MAX_NODES;
-    let has_faults = !conclusion.faults.text().trim().is_empty();
+    let has_faults = !conclusion.faults.is_empty();
     let Some(trail) = &mut conclusion.trail else { return };
     if !(is_small || plan.has_test()) || !has_faults {
         return;

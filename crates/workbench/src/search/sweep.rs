@@ -245,7 +245,7 @@ impl SeedResult {
             faults: conclusion
                 .failure
                 .iter()
-                .flat_map(|_| first_faults(conclusion.faults.text()))
+                .flat_map(|_| first_faults(&conclusion.faults.to_string()))
                 .collect(),
             allowed_failures: allowed
                 .into_iter()

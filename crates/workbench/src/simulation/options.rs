@@ -115,10 +115,10 @@ impl Simulation {
         self
     }
 
-    /// Faults at given times, in the language that [`crate::run::nemeses::script`] describes. They
+    /// Faults at given times, in the language that [`crate::plan::script`] describes. They
     /// are injected in addition to the random ones.
     pub fn nemesis_script(mut self, script: &str) -> Self {
-        self.plan.nemesis_script = Some(FaultScript::new(script));
+        self.plan.nemesis_script = Some(FaultScript::from_text(script));
         self
     }
 

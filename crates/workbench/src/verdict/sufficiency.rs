@@ -156,7 +156,7 @@ mod tests {
             plan.concurrency = 2;
             plan.rate_hz = 20.0;
             plan.time_limit = Duration::from_secs(5);
-            plan.nemesis_script = script.map(FaultScript::new);
+            plan.nemesis_script = script.map(FaultScript::from_text);
             let plan = CheckedPlan::new(plan).unwrap();
             let run = Executor::new(&nodes, Mode::default()).run(Job::new(&plan)).unwrap();
             assert!(run.conclusion.sentence.contains("`cas`"), "{}", run.conclusion.sentence);

@@ -73,7 +73,7 @@ fn a_clock_starts_on_the_date_of_the_plan_and_returns_to_it_after_a_skew() {
     let plan = Plan {
         nodes: numbered_nodes(1),
         time_limit: Duration::from_secs(4),
-        nemesis_script: Some(FaultScript::new("at 2s for 1s skew n0 by +1h")),
+        nemesis_script: Some(FaultScript::from_text("at 2s for 1s skew n0 by +1h")),
         rate_hz: 20.0,
         date: Some(date),
         ..Plan::new("unique-ids", 1)
@@ -113,7 +113,7 @@ fn random_clock_and_disk_faults_replay_from_their_script_and_history() {
     assert_eq!(scripted.faults, random.faults);
     let plan = CheckedPlan::new(Plan { nodes: numbered_nodes(5), ..Plan::new("echo", 1) });
     let recovered = nemeses::script::of_history(&plan.expect("a valid plan"), &random.history);
-    assert_eq!(recovered.text(), random.faults);
+    assert_eq!(recovered.to_string(), random.faults);
 }
 
 #[test]
@@ -141,7 +141,8 @@ fn a_fault_that_cannot_work_is_refused() {
         (r#"when n1 logs "ready" kill n1"#, "needs a program under virtual time"),
         ("at 1s reset n1", "needs simulated TCP"),
     ] {
-        let plan = Plan { nemesis_script: Some(FaultScript::new(script)), ..Plan::new("echo", 1) };
+        let plan =
+            Plan { nemesis_script: Some(FaultScript::from_text(script)), ..Plan::new("echo", 1) };
         let plan = CheckedPlan::new(plan).expect("the plan is valid");
         let result = Executor::new(&hosting, Mode::Strict).run(Job::new(&plan));
         let error = result.err().expect(script).to_string();

@@ -40,7 +40,7 @@ fn plan(workload: &str, script: &str) -> Plan {
         rate_hz: 20.0,
         time_limit: Duration::from_secs(2),
         recovery: Duration::from_secs(1),
-        nemesis_script: Some(FaultScript::new(script)).filter(|_| !script.is_empty()),
+        nemesis_script: Some(FaultScript::from_text(script)).filter(|_| !script.is_empty()),
         nemesis_kill_storage: KillStorage::UnsyncedLost,
         ..Plan::new(workload, 1)
     }
@@ -80,7 +80,10 @@ fn a_kill_on_a_trigger_falls_between_a_reply_and_its_sync() {
     let early = run("early", plan("g-set", script));
     assert_verdict(&early, Validity::Invalid);
     assert_verdict(&run("none", plan("g-set", script)), Validity::Valid);
-    assert_verdict(&run("early", plan("g-set", early.conclusion.faults.text())), Validity::Invalid);
+    assert_verdict(
+        &run("early", plan("g-set", &early.conclusion.faults.to_string())),
+        Validity::Invalid,
+    );
 }
 
 #[test]
@@ -157,7 +160,7 @@ fn an_idle_thread_in_an_uncontrolled_call_does_not_hide_lost_values() {
 #[test]
 fn a_short_regression_test_does_not_pass_because_of_a_limit() {
     let plan = Plan { nodes: numbered_nodes(2), concurrency: 2, ..plan("g-set", "") };
-    let empty = Replay::of_run(&plan, &[], &FaultScript::new(""));
+    let empty = Replay::of_run(&plan, &[], &FaultScript::from_text(""));
     let replay: Replay = format!("{empty}at 0s client 0 add 1").parse().expect("it is a replay");
     // The nodes don't replicate, but their blocked threads might have.
     let excused = run("idle", replay.plan().clone()).conclusion.excused;

@@ -341,10 +341,10 @@ impl PlanArguments {
 
 fn read_script(path: &Path) -> Result<FaultScript, CliError> {
     match path.to_str().and_then(challenges::script) {
-        Some(text) => Ok(FaultScript::new(text)),
+        Some(text) => Ok(FaultScript::from_text(text)),
         None => {
             let text = read("--nemesis-script", path)?;
-            Ok(FaultScript::new(text.replace("\r\n", "\n").replace('\r', "\n")))
+            Ok(FaultScript::from_text(text.replace("\r\n", "\n").replace('\r', "\n")))
         }
     }
 }

@@ -286,7 +286,7 @@ pub(super) fn of_directory(path: &Path, run: &RunFile) -> Result<Replay, CliErro
     // A killed run never wrote its faults, but its history has them.
     let faults = match faults.is_empty() {
         true => script::of_history(&plan, &history),
-        false => FaultScript::new(faults),
+        false => FaultScript::from_text(faults),
     };
     let replay = Replay::of_recorded_run(&plan, &history, &faults);
     replay.and_then(|replay| with_triggers(replay, &plan, &history)).map_err(|error| match error {

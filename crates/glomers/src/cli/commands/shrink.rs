@@ -141,13 +141,13 @@ fn print_account(report: &Report, plan: &Plan) -> Result<(), CliError> {
 /// The steps may omit faults, but the failure needs each one that remains.
 fn describe_faults(plan: &Plan, trail: Option<&Trail>) -> String {
     let steps = trail.into_iter().flat_map(|trail| &trail.steps);
-    let faults = plan.nemesis_script.iter().flat_map(|script| script.text().lines());
+    let script = plan.nemesis_script.as_ref().map(ToString::to_string).unwrap_or_default();
     let shown = steps.filter(|step| step.is_fault() && step.is_essential()).count();
-    if faults.clone().count() <= shown {
+    if script.lines().count() <= shown {
         return String::new();
     }
     let mut text = "The faults that remain:\n".to_owned();
-    for statement in faults.take(STORY_ROWS) {
+    for statement in script.lines().take(STORY_ROWS) {
         text += &format!("  {}\n", escape(statement));
     }
     text

@@ -2,8 +2,9 @@
 
 use glomers_world::{SyncMode, World};
 
-use super::host::{DiskFault, DiskState};
+use super::host::DiskState;
 use super::{Cluster, Hosting};
+use crate::plan::script::DiskFault;
 
 /// How the nodes of a run are hosted, as far as faults are concerned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

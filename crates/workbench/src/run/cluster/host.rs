@@ -6,6 +6,7 @@ use glomers_world::HostIndex;
 
 use crate::plan::cluster_file::definition::Faults;
 use crate::plan::episodes::Point;
+use crate::plan::script::DiskFault;
 use crate::plan::{Kind, PlannedHost};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,18 +37,6 @@ pub(crate) enum Membership {
     Gone,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum DiskFault {
-    /// Syncs don't return.
-    Stall,
-    /// Syncs fail.
-    Failure,
-    /// The write at this position fails, counted from 1.
-    Write(u32),
-    /// The next creation, rename, removal or resize of a file fails.
-    Change,
-}
-
 impl DiskFault {
     /// The fault that fails the call of a thread which is stalled at this point.
     pub(crate) fn at(point: &Point) -> Self {
@@ -57,15 +46,6 @@ impl DiskFault {
             Self::Write(1)
         } else {
             Self::Change
-        }
-    }
-
-    /// Its name for `--nemesis`, and for the key `faults`.
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Self::Stall => "sync-stall",
-            Self::Failure => "sync-failure",
-            Self::Write(_) | Self::Change => "write-failure",
         }
     }
 }

@@ -33,9 +33,9 @@ use self::combination::{Combination, Cue, Setup};
 use self::tactic::{Style, Tactic, skewed};
 pub(crate) use self::tactic::{TACTICS, pin_tactic};
 use self::traffic::Traffic;
-use super::fault::Fault;
 use super::{Definition, FaultContext, InjectionId};
 use crate::plan::Plan;
+use crate::plan::script::Fault;
 use crate::workloads::generator::Aim;
 
 pub(crate) const DEFINITION: Definition = Definition {

@@ -12,12 +12,12 @@ use glomers_protocol::NodeId;
 use glomers_world::internal::stalls::Search;
 use glomers_world::{HAS_SUPERVISOR, World};
 
-use super::fault::Fault;
 use super::watcher::{LONGEST_STALL, MARGIN, Moment, Watcher};
 use super::{
     AIMED_AT_COMMANDS, FaultContext, Generated, OPERATOR, REACTION_TIME, kill, pause, reset,
 };
 use crate::plan::Plan;
+use crate::plan::script::Fault;
 
 /// How long a fault waits for its moment before it happens anyway.
 const LONGEST_WAIT: Duration = Duration::from_secs(1);

@@ -4,9 +4,9 @@ use glomers_check::Value;
 use glomers_node::Random;
 use glomers_protocol::NodeId;
 
-use super::fault::Fault;
-use super::links::{BadLinks, all_links};
 use super::{Definition, Generated};
+use crate::plan::script::links::all_links;
+use crate::plan::script::{BadLinks, Fault};
 use crate::plan::settings::{Setting, SettingKind};
 
 pub(crate) const DEFINITION: Definition = Definition {

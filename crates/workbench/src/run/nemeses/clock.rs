@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use glomers_check::Value;
 
-use super::fault::Fault;
 use super::targets::Target;
 use super::{Definition, Generated};
+use crate::plan::script::Fault;
 use crate::plan::settings::{Setting, SettingKind};
 
 pub(crate) const DEFINITION: Definition = Definition {

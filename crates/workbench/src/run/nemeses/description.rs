@@ -6,11 +6,8 @@ use glomers_check::{Operation, Process};
 use glomers_protocol::NodeId;
 use glomers_world::{Partition, Rule};
 
-use super::fault::Fault;
-use super::links::BadLinks;
-use super::rules::NthMessage;
-use super::{command_entry, script};
-use crate::plan::FaultScript;
+use super::command_entry;
+use crate::plan::script::{BadLinks, Fault, NthMessage, parse_quoted};
 
 /// What a fault acts on.
 pub(crate) enum Targets {
@@ -33,7 +30,7 @@ impl Targets {
             let names = results.iter().filter_map(|(node, _)| node.as_str());
             return Self::Nodes(names.map(NodeId::from).collect());
         }
-        let parse = |text| script::statements(&FaultScript::new(text), nodes).ok()?.pop()?.fault;
+        let parse = |text| parse_quoted(text, nodes, &[])?.fault;
         match request.value.as_str().and_then(parse) {
             Some(Fault::OneMessage { message, delay: Some(delay) }) => {
                 Self::LateMessage(message, delay)

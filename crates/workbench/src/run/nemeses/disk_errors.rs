@@ -10,9 +10,9 @@ use glomers_node::{Random, Time};
 use glomers_protocol::NodeId;
 
 use super::Generated;
-use super::fault::Fault;
 use super::targets::Target;
 use crate::plan::Plan;
+use crate::plan::script::Fault;
 
 /// How long an error waits for its call, and the longest pause or downtime after it.
 const MAX_WAIT: Duration = Duration::from_millis(500);

@@ -2,8 +2,8 @@
 
 use glomers_check::Value;
 
-use super::fault::Fault;
 use super::{Definition, Generated};
+use crate::plan::script::Fault;
 use crate::plan::settings::{Setting, SettingKind};
 
 pub(crate) const DEFINITION: Definition = Definition {

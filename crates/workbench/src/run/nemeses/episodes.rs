@@ -23,13 +23,12 @@ use self::absences::Absences;
 use self::steps::{Participants, Progress, Step};
 use super::adversary::Order;
 use super::adversary::traffic::Traffic;
-use super::fault::Fault;
-use super::links::BadLinks;
 use super::stages::Stages;
 use super::watcher::{LONGEST_STALL, MARGIN, Moment, Watcher};
 use super::{FaultContext, InjectionId, REACTION_TIME};
 use crate::plan::cluster_file::varied::Rollout;
 use crate::plan::episodes::{Episode, Episodes, Outcome, Phase, Point};
+use crate::plan::script::{BadLinks, Fault};
 use crate::plan::{Plan, PlannedHost};
 use crate::workloads::generator::{Aim, Wanted};
 

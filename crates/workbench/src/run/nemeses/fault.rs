@@ -1,4 +1,4 @@
-//! Concrete faults and their injection. Random faults generate them, and scripts list them.
+//! Injects and heals a fault, whether it is random or from a script.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -6,158 +6,24 @@ use std::time::Duration;
 
 use glomers_check::{Name, Value};
 use glomers_protocol::NodeId;
-use glomers_world::internal::stalls::{Site, StallId};
+use glomers_world::internal::stalls::StallId;
 use glomers_world::{
     Duplication, Flakiness, Hold, HostIndex, Links, Loss, Partition, Reordering, Rule, RuleId,
     Slowness,
 };
 
-use super::connection::ConnectionFault;
 use super::host_actions::{
     NO_EFFECT, break_disk, each_node, end_grace_period, kill, membership, pause, repair_disks,
     resume, skew, start, terminate,
 };
-use super::links::BadLinks;
-use super::rules::{Label, NthMessage, Observed, OneMessage};
+use super::rules::{Label, Observed, OneMessage};
 use super::{FaultContext, Step, command_entry};
-use crate::plan::cluster_file::varied::Assignment;
+use crate::plan::script::{DiskFault, Fault};
 use crate::plan::span::Span;
 use crate::run::account::Effect;
-use crate::run::cluster::DiskFault;
 use crate::text::{count, listed};
 
-/// A fault with its targets and parameters. Equal faults have the same effect.
-#[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Fault {
-    /// Messages on these links are lost.
-    Cut(BadLinks),
-    /// Messages on these links are lost with this probability.
-    Flaky { links: BadLinks, probability: f64 },
-    /// Messages to and from these nodes are delayed.
-    Slow { nodes: Vec<NodeId>, delay: Duration },
-    /// Messages on these links are delayed.
-    Delay { links: BadLinks, delay: Duration },
-    /// Messages on these links, or only the first of them, wait until the fault ends.
-    Hold { links: BadLinks, is_once: bool },
-    /// Messages between nodes are lost with this probability.
-    Lose { probability: f64 },
-    /// Messages between nodes arrive twice with this probability, the copy up to `lag` later.
-    Duplicate { probability: f64, lag: Duration },
-    /// Messages between nodes are delayed with this probability, by up to `delay`.
-    Reorder { probability: f64, delay: Duration },
-    /// One message is delayed, or lost if there is no delay.
-    OneMessage { message: NthMessage, delay: Option<Duration> },
-    /// The time of day of these nodes is ahead, or behind if the offset is negative.
-    Skew { nodes: Vec<NodeId>, offset_ns: i64 },
-    /// The syncs of these nodes stall or fail, or one write or other change of each fails.
-    Disk(DiskFault, Vec<NodeId>),
-    /// The TCP connections of these nodes are reset: those with `peers`, or else all.
-    Reset { nodes: Vec<NodeId>, peers: Option<Vec<NodeId>> },
-    /// One TCP connection is reset or held.
-    Connection(ConnectionFault),
-    /// The servers of these nodes get SIGTERM, and restart when they exit or the fault ends.
-    /// From then on, they have any varied value that it assigns.
-    Deploy(Vec<NodeId>, Option<Assignment>),
-    /// These nodes are dead.
-    Kill(Vec<NodeId>),
-    /// These nodes are paused.
-    Pause(Vec<NodeId>),
-    /// The first thread of a node that reaches a site is held there.
-    Stall { node: NodeId, site: Site },
-    /// A new node joins. The fault ends when the node is a member.
-    Join(NodeId),
-    /// A node leaves permanently.
-    Leave(NodeId),
-    /// A host runs an operator command. The fault ends when the command does.
-    Run { command: String, node: NodeId },
-}
-
 impl Fault {
-    /// The name of the random fault that generates faults of this kind.
-    pub(crate) fn name(&self) -> &'static str {
-        match self {
-            Self::Cut(_) => "partition",
-            Self::Flaky { .. } => "flaky",
-            Self::Slow { .. } | Self::Delay { .. } | Self::OneMessage { delay: Some(_), .. } => {
-                "slow"
-            }
-            Self::Hold { .. } => "hold",
-            Self::Lose { .. } | Self::OneMessage { delay: None, .. } => "loss",
-            Self::Duplicate { .. } => "duplication",
-            Self::Reorder { .. } => "reordering",
-            Self::Skew { .. } => "clock",
-            Self::Disk(fault, _) => fault.name(),
-            Self::Reset { .. } => "reset",
-            Self::Connection(fault) => fault.name(),
-            Self::Deploy(..) => "deploy",
-            Self::Kill(_) => "kill",
-            Self::Pause(_) => "pause",
-            Self::Stall { .. } => "stall",
-            Self::Join(_) | Self::Leave(_) => "membership",
-            Self::Run { .. } => "operator",
-        }
-    }
-
-    /// The name by which the key `faults` allows it.
-    pub(super) fn permission(&self) -> &'static str {
-        match self {
-            Self::Hold { .. } => "slow",
-            Self::Deploy(..) => "kill",
-            _ => self.name(),
-        }
-    }
-
-    /// Whether the fault lasts until it is healed. Otherwise it ends by itself.
-    pub(super) fn has_duration(&self) -> bool {
-        !matches!(self, Self::Join(_) | Self::Leave(_) | Self::Run { .. }) && self.name() != "reset"
-    }
-
-    /// Whether a request may fail or wait for as long as it is active. A deploy stays active for
-    /// its whole grace period, even if its hosts are back.
-    pub(super) fn may_fail_requests(&self) -> bool {
-        !matches!(self, Self::Deploy(..) | Self::Skew { .. } | Self::Duplicate { .. })
-    }
-
-    /// Whether it is an operator command, which can't be healed.
-    pub(super) fn is_command(&self) -> bool {
-        matches!(self, Self::Run { .. })
-    }
-
-    /// Removes a node from the fault's targets. Returns `false` if no target is left.
-    pub(crate) fn leave_out(&mut self, node: &NodeId) -> bool {
-        let has_others = |nodes: &mut Vec<NodeId>| {
-            nodes.retain(|affected| affected != node);
-            !nodes.is_empty()
-        };
-        match self {
-            Self::Cut(links)
-            | Self::Flaky { links, .. }
-            | Self::Delay { links, .. }
-            | Self::Hold { links, .. } => {
-                links.leave_out(node);
-                !links.is_empty()
-            }
-            Self::Slow { nodes, .. }
-            | Self::Skew { nodes, .. }
-            | Self::Disk(_, nodes)
-            | Self::Deploy(nodes, _)
-            | Self::Kill(nodes)
-            | Self::Pause(nodes) => has_others(nodes),
-            Self::Reset { nodes, peers } => {
-                has_others(nodes) & peers.as_mut().is_none_or(has_others)
-            }
-            Self::OneMessage { message, .. } => message.src != *node && message.dest != *node,
-            Self::Join(only)
-            | Self::Leave(only)
-            | Self::Stall { node: only, .. }
-            | Self::Run { node: only, .. } => only != node,
-            Self::Lose { .. }
-            | Self::Duplicate { .. }
-            | Self::Reorder { .. }
-            | Self::Connection(_) => true,
-        }
-    }
-
     /// Injects the fault. `name` is its name in the history.
     pub(super) fn begin(
         self,

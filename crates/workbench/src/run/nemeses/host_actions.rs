@@ -7,7 +7,7 @@ use glomers_protocol::NodeId;
 
 use super::FaultContext;
 use crate::plan::cluster_file::varied::Assignment;
-use crate::run::cluster::DiskFault;
+use crate::plan::script::DiskFault;
 
 /// The history's result for a fault that affected no sync or connection.
 pub(crate) const NO_EFFECT: &str = "no-effect";

@@ -1,8 +1,8 @@
 //! Kill: nodes are killed and restarted, and lose what they kept in memory.
 
 use super::Definition;
-use super::fault::Fault;
 use super::targets::Target;
+use crate::plan::script::Fault;
 use crate::plan::settings::{Setting, SettingKind};
 
 pub(crate) const DEFINITION: Definition = Definition {

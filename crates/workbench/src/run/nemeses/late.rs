@@ -14,11 +14,9 @@ use glomers_node::{Random, Time};
 use glomers_protocol::NodeId;
 use glomers_world::{MessageEnd, MessageEvent, World, services};
 
-use super::fault::Fault;
-use super::rules::NthMessage;
-use super::script::{Start, Statement};
 use super::{Definition, FaultContext, Nemesis, REACTION_TIME, Step};
 use crate::plan::Plan;
+use crate::plan::script::{Fault, NthMessage, Start, Statement};
 use crate::plan::settings::{Setting, SettingKind};
 
 pub(crate) const DEFINITION: Definition = Definition {

@@ -3,8 +3,8 @@
 use glomers_check::Value;
 use glomers_protocol::NodeId;
 
-use super::fault::Fault;
 use super::{Definition, Generated};
+use crate::plan::script::Fault;
 
 pub(crate) const DEFINITION: Definition = Definition {
     name: "membership",

@@ -6,8 +6,8 @@ use glomers_check::Value;
 use glomers_node::{Random, Time};
 use glomers_protocol::NodeId;
 
-use super::fault::Fault;
 use super::{Definition, FaultContext, InjectionId, Nemesis, Step, kill, partition, pause};
+use crate::plan::script::Fault;
 use crate::plan::{OperatorCommand, Plan};
 
 pub(crate) const DEFINITION: Definition = Definition {

@@ -1,8 +1,8 @@
 //! Pause: nodes stop for a while and then continue.
 
 use super::Definition;
-use super::fault::Fault;
 use super::targets::Target;
+use crate::plan::script::Fault;
 use crate::plan::settings::{Setting, SettingKind};
 
 pub(crate) const DEFINITION: Definition = Definition {

@@ -5,9 +5,10 @@ use std::time::Duration;
 use glomers_check::Value;
 use glomers_node::Time;
 
-use super::fault::{Fault, Injection};
+use super::fault::Injection;
 use super::{FaultContext, InjectionId, Nemesis, Recorded, Step};
 use crate::plan::Plan;
+use crate::plan::script::Fault;
 use crate::run::account::{Effect, InjectedFault, Omission};
 
 impl Nemesis {

@@ -1,7 +1,7 @@
 //! Refuses the faults and triggers that can't work with the nodes of a run.
 
-use super::script::{Start, TriggerEvent};
 use super::{clock, reset, syncs};
+use crate::plan::script::{Start, TriggerEvent};
 use crate::run::cluster::NodeKind;
 use crate::run::{CheckedPlan, PlanError};
 

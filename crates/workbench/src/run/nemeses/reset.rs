@@ -1,8 +1,8 @@
 //! Reset: the TCP connections of some nodes are reset.
 
 use super::Definition;
-use super::fault::Fault;
 use super::targets::Target;
+use crate::plan::script::Fault;
 use crate::plan::settings::{Setting, SettingKind};
 
 pub(crate) const DEFINITION: Definition = Definition {

@@ -5,19 +5,10 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_node::Random;
-use glomers_protocol::NodeId;
 use glomers_world::{DropReason, Packet, Rule, Verdict};
 
+use crate::plan::script::NthMessage;
 use crate::plan::span::Span;
-
-/// One message of a link, identified by its position among those sent from now on.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct NthMessage {
-    pub(crate) src: NodeId,
-    pub(crate) dest: NodeId,
-    /// Counted from 1.
-    pub(crate) position: u64,
-}
 
 /// Delays one message, or drops it if there is no delay.
 pub(super) struct OneMessage {

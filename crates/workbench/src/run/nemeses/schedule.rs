@@ -8,14 +8,13 @@ use glomers_world::World;
 
 use super::ambush::Ambush;
 use super::disk_errors::DiskErrors;
-use super::fault::Fault;
-use super::links::BadLinks;
 use super::targets::Target;
 use super::{
     AIMED_AT_COMMANDS, Definition, FaultContext, Generated, Generator, InjectionId, Nemesis,
     OPERATOR, REACTION_TIME, Step, syncs,
 };
 use crate::plan::Plan;
+use crate::plan::script::{BadLinks, Fault};
 use crate::run::account::Effect;
 use crate::run::cluster::NodeKind;
 

@@ -1,8 +1,8 @@
 //! Slow: every message to or from some nodes is delayed.
 
 use super::Definition;
-use super::fault::Fault;
 use super::targets::Target;
+use crate::plan::script::Fault;
 use crate::plan::settings::{Setting, SettingKind};
 
 pub(crate) const DEFINITION: Definition = Definition {

@@ -12,10 +12,10 @@ use glomers_protocol::text::excerpt;
 use glomers_world::HostIndex;
 use glomers_world::internal::stalls::{Point, Search, Site, Stall, StallId, Stalling};
 
-use super::fault::{Fault, Injection};
-use super::script::{Start, Statement};
+use super::fault::Injection;
 use super::watcher::{MARGIN, Watcher};
 use super::{Definition, FaultContext, Nemesis, REACTION_TIME, Step, kill};
+use crate::plan::script::{Fault, Start, Statement};
 use crate::plan::{HostKind, Plan};
 use crate::run::CheckedPlan;
 use crate::run::account::Omission;

@@ -2,11 +2,10 @@
 
 use glomers_check::Value;
 
-use super::fault::Fault;
 use super::targets::Target;
 use super::{Definition, Generated};
+use crate::plan::script::{DiskFault, Fault};
 use crate::plan::settings::{Setting, SettingKind};
-use crate::run::cluster::DiskFault;
 
 pub(crate) const STALL: Definition = Definition {
     name: "sync-stall",

@@ -5,8 +5,8 @@ use glomers_check::Value;
 use glomers_node::Random;
 use glomers_protocol::NodeId;
 
-use super::fault::Fault;
 use super::{Generated, Generator};
+use crate::plan::script::Fault;
 use crate::plan::settings::{Setting, Settings};
 
 /// Some of the nodes.

@@ -3,14 +3,13 @@
 //! A run records when each fault began. Once a service is a little slower, a fault at that time
 //! misses its request.
 
-use std::time::Duration;
-
 use glomers_check::Operation;
 use glomers_check::internal::CompactSort;
 
 use super::Replay;
-use crate::plan::Plan;
-use crate::run::nemeses::script::{self, Start, Statement, Trigger, TriggerEvent};
+use crate::plan::script::{Start, Statement, Trigger, TriggerEvent};
+use crate::plan::{FaultScript, Plan};
+use crate::run::nemeses::script;
 use crate::run::{CheckedPlan, PlanError};
 
 /// Gives the replay of a run the script of its `plan`, if that waits for a request or a sync, and
@@ -23,20 +22,14 @@ pub fn with_triggers(
     plan: &CheckedPlan,
     history: &[Operation],
 ) -> Result<Replay, PlanError> {
-    let is_unedited = || {
-        script::in_plan(script::of_history(plan, history).text(), plan)
-            .is_ok_and(|recorded| recorded == replay.plan.faults())
-    };
+    let is_unedited = || script::recorded_statements(plan, history) == replay.plan.faults();
     if !(plan.nemesis.is_empty() && plan.faults().iter().any(is_aimed) && is_unedited()) {
         return Ok(replay);
     }
     // A replay file has this order.
     let mut faults = plan.faults().to_vec();
-    faults.compact_sort_by_key(|statement| match statement.start {
-        Start::At(time) => time,
-        Start::When { .. } => Duration::ZERO,
-    });
-    let nemesis_script = Some(script::write(&faults));
+    faults.compact_sort_by_key(Statement::listed_time);
+    let nemesis_script = Some(FaultScript::new(faults));
     let aimed = Replay::new(Plan { nemesis_script, load: plan.load, ..replay.plan().clone() })?;
     Ok(replay.with_plan(aimed.plan))
 }
@@ -48,11 +41,12 @@ pub fn has_single_fault(plan: &Plan) -> bool {
     if !plan.has_test() || !executes_once || !plan.nemesis.is_empty() {
         return false;
     }
-    let Ok(statements) = script::of_plan(plan) else { return false };
 
     // A planned fault may take several statements, but those of an outage are separate restarts.
     let is_one_fault = plan.load.is_planned && !plan.test_rules.has_outage;
-    statements.len() <= 1 || is_one_fault && common_trigger(&statements).is_some()
+    plan.clone().check_script().is_ok_and(|statements| {
+        statements.len() <= 1 || is_one_fault && common_trigger(statements).is_some()
+    })
 }
 
 /// The trigger for which all these statements wait, if there is one.

@@ -9,11 +9,11 @@ use glomers_world::Limits;
 use super::runs::{Execute, Runs};
 use crate::executor::ExecuteError;
 use crate::plan::cluster_file::definition::STATE_TIMEOUT;
+use crate::plan::script::Statement;
 use crate::plan::service::{DOWNTIME, PROBE_SEED};
 use crate::plan::test::{CaseScope, Habits, Intervention, TestPlan};
-use crate::plan::{KillStorage, Load, Plan};
+use crate::plan::{FaultScript, KillStorage, Load, Plan};
 use crate::run::account::Account;
-use crate::run::nemeses::script::{self, Statement};
 use crate::run::requests::transactions::Transactions;
 use crate::run::requests::{Exchange, name};
 use crate::workloads::test_program::execution;
@@ -157,7 +157,7 @@ pub(super) fn observing(plan: &Plan, executions: usize) -> Plan {
 /// A plan with only its `earlier` faults. Without any, it keeps none of the options that a trial
 /// has for the sake of its fault, so all faults of a case get the same plan.
 pub(super) fn without_fault(plan: &Plan, earlier: &[Statement]) -> Plan {
-    let mut plan = Plan { nemesis_script: Some(script::write(earlier)), ..plan.clone() };
+    let mut plan = Plan { nemesis_script: Some(FaultScript::new(earlier)), ..plan.clone() };
     if earlier.is_empty() {
         let rules = &mut plan.test_rules;
         (rules.scope, rules.habits) = (rules.scope.executed(), Habits::default());

@@ -7,12 +7,12 @@ use std::time::Duration;
 use glomers_world::Side;
 
 use super::runs::Change;
-use crate::plan::Plan;
+use crate::plan::script::{ConnectionFault, Fault, Statement};
 use crate::plan::service::{DOWNTIME, PointKind};
 use crate::plan::test::{Hold, Intervention, Loss};
+use crate::plan::{FaultScript, Plan};
 use crate::run::account::Account;
-use crate::run::nemeses::script::{self, Start, Statement};
-use crate::run::nemeses::{ConnectionFault, Fault, KILL, REACTION_TIME};
+use crate::run::nemeses::{KILL, REACTION_TIME};
 use crate::run::requests::{Entry, Exchange, MIN_WAIT};
 use crate::run::test_host::{CaseFailure, CaseRun};
 use crate::workloads::test_program::execution;
@@ -163,8 +163,8 @@ impl FailedRun<'_> {
         let fault = |held| Fault::Connection(ConnectionFault { held, number });
         let lasts = period.end.saturating_sub(sent) + REACTION_TIME;
         let mut faults = self.faults.clone();
-        faults.push(statement(sent, Some(lasts), fault(Some(Side::Initiator))));
-        faults.push(statement(period.end, None, fault(None)));
+        faults.push(Statement::at(sent, Some(lasts), fault(Some(Side::Initiator))));
+        faults.push(Statement::at(period.end, None, fault(None)));
         faults.sort_by_key(|fault| fault.period().start);
         Some(self.change(sent, &faults, Intervention::default()))
     }
@@ -202,7 +202,7 @@ impl FailedRun<'_> {
         hosts.retain(|host| host.accepts(KILL) && !host.is_volatile);
         let kill = Fault::Kill(hosts.iter().map(|host| host.name.clone()).collect());
         let at = self.replay.time_limit;
-        let faults = [&self.faults[..], &[statement(at, Some(DOWNTIME), kill)]].concat();
+        let faults = [&self.faults[..], &[Statement::at(at, Some(DOWNTIME), kill)]].concat();
         // The operations may have ended before the time limit, but not before the last fault.
         let mut change =
             self.change(self.faults.last()?.period().start, &faults, Intervention::default());
@@ -212,7 +212,7 @@ impl FailedRun<'_> {
 
     /// The replay until the end of the case, with these faults.
     fn change(&self, at: Duration, faults: &[Statement], intervention: Intervention) -> Change {
-        let nemesis_script = Some(script::write(faults));
+        let nemesis_script = Some(FaultScript::new(faults));
         let mut plan = Plan { nemesis_script, fail_fast: false, ..self.replay.clone() };
         plan.test_rules.intervention = intervention;
         let CaseRun { execution, period, .. } = &self.case;
@@ -266,10 +266,6 @@ fn is_repeated_before(end: Duration, all: &[Exchange], first: usize) -> bool {
         && (first + 1..all.len())
             .find(is_next)
             .is_some_and(|next| all[next].digest == all[first].digest && all[next].request.at < end)
-}
-
-fn statement(at: Duration, lasts: Option<Duration>, fault: Fault) -> Statement {
-    Statement { start: Start::At(at), lasts, fault: Some(fault) }
 }
 
 #[cfg(test)]

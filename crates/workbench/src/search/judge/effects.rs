@@ -33,8 +33,8 @@ use super::runs::{Abort, Runs};
 use crate::executor::ExecuteError;
 use crate::plan::Plan;
 use crate::plan::cases::{DataCheck, Effect, Flaw, Gap};
+use crate::plan::script::Statement;
 use crate::run::account::Account;
-use crate::run::nemeses::script::Statement;
 use crate::run::test_host::CaseRun;
 
 /// An effect that a correct service would not have.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::controls::{Choice, Control};
 use crate::plan::Plan;
 use crate::plan::episodes::Episodes;
-use crate::run::nemeses::script::{self, Statement};
+use crate::plan::script::Statement;
 use crate::run::registry;
 use crate::run::replay::Replay;
 
@@ -71,9 +71,8 @@ impl Policy {
 
 /// The length of the planned outage, if the plan has one.
 fn outage(plan: &Plan) -> Option<Duration> {
-    let is_outage = plan.test_rules.has_outage;
-    let statements = is_outage.then(|| script::of_plan(plan))?.ok()?;
-    let periods = statements.iter().map(Statement::period);
+    let script = plan.nemesis_script.as_ref().filter(|_| plan.test_rules.has_outage)?;
+    let periods = script.statements()?.iter().map(Statement::period);
     Some(periods.clone().map(|it| it.end).max()? - periods.map(|it| it.start).min()?)
 }
 

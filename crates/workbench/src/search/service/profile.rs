@@ -88,10 +88,10 @@ pub(in crate::search) fn lost_requests(probe: &Plan, baseline: &Conclusion) -> P
     own.retain(|point| point.kind != PointKind::Sync && !probe.nodes.contains(&point.src));
     let lose = |point: &Point| {
         let trial = Trial::new(Action::LoseRequest, Some(point), Duration::ZERO);
-        Trial { occurrence: point.occurrences.len() - 1, ..trial }.script(probe)
+        Trial { occurrence: point.occurrences.len() - 1, ..trial }.statements(probe)
     };
-    let script: String = own.iter().map(lose).collect();
-    Plan { nemesis_script: Some(FaultScript::new(script)), ..probe.clone() }
+    let statements = Vec::from_iter(own.iter().flat_map(lose));
+    Plan { nemesis_script: Some(FaultScript::new(statements)), ..probe.clone() }
 }
 
 /// What might look like a failure, but also happens in this run without faults.

@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::executor::ExecuteError;
-use crate::plan::Plan;
 use crate::plan::cases::{Assertion, CaseResult, Template};
+use crate::plan::{FaultScript, Plan};
 use crate::run::CheckedPlan;
-use crate::run::nemeses::script;
 use crate::search::judge::reseeded;
 use crate::verdict::Conclusion;
 
@@ -62,7 +61,7 @@ fn with_new_seed(original: &CheckedPlan, number: u32) -> Plan {
     if let Some(lasts) = faults.iter_mut().rev().find_map(|fault| fault.lasts.as_mut()) {
         *lasts += number * FAULT_STEP;
         plan.time_limit += number * FAULT_STEP;
-        plan.nemesis_script = Some(script::write(&faults));
+        plan.nemesis_script = Some(FaultScript::new(faults));
     }
     plan
 }

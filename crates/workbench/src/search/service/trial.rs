@@ -1,14 +1,16 @@
 //! One planned fault, and the run that injects it.
 
+mod script;
+
 use std::fmt;
 use std::time::Duration;
 
 use glomers_protocol::NodeId;
 
+pub(in crate::search) use self::script::kill_midway;
 use crate::plan::cases::CaseVerdict;
 use crate::plan::cluster_file::TEST;
 use crate::plan::service::{DOWNTIME, Point, PointKind, Survey};
-use crate::plan::span::Span;
 use crate::plan::test::CaseScope;
 use crate::plan::{FaultScript, OperatorCommand, Plan, PlannedHost, PlannedOperation, commit_name};
 use crate::run::account::{Account, Omission};
@@ -171,7 +173,7 @@ impl Trial {
         }
         if let Action::RepeatedLosses { executions, .. } = self.action {
             plan.operations = Some(vec![execution(0); executions]);
-            plan.nemesis_script = Some(FaultScript::new(self.script(base)));
+            plan.nemesis_script = Some(FaultScript::new(self.statements(base)));
             plan.time_limit = (2 * self.duration + SLACK) * executions as u32;
             return plan;
         }
@@ -183,8 +185,8 @@ impl Trial {
         if is_late && let Some(probe) = workloads::baseline(base) {
             plan.operations = probe.operations;
         }
-        plan.nemesis_script =
-            Some(FaultScript::new(first_kill.unwrap_or_default() + &self.script(base)));
+        let statements = Vec::from_iter(first_kill.into_iter().chain(self.statements(base)));
+        plan.nemesis_script = Some(FaultScript::new(statements));
 
         let window = Duration::from_secs((2 * expected + SLACK).as_secs() + 1);
         plan.time_limit = window
@@ -282,99 +284,6 @@ impl Trial {
             _ => Duration::ZERO,
         }
     }
-
-    /// The start of a statement.
-    fn start(&self, delay: Duration) -> String {
-        let Some((point, (count, _))) = self.point.as_ref().zip(self.aim()) else {
-            return format!("at {}", Span(2 * self.duration + delay));
-        };
-        let Point { src, dest, words, .. } = point;
-        let trigger = match (point.kind, &self.action) {
-            (PointKind::Sync, _) => format!("{dest} syncs"),
-            (
-                _,
-                Action::LoseReply
-                | Action::KillReceiver
-                | Action::LateReply
-                | Action::CutPower
-                | Action::KillWaiting { is_after_reply: true, .. },
-            ) => {
-                format!("{dest} answers point {words:?} from {src}")
-            }
-            _ => format!("{src} requests point {words:?} from {dest}"),
-        };
-        let retries = if self.loses_retries { " with retries" } else { "" };
-        format!("when {trigger} {count} times{retries} after {}", Span(delay))
-    }
-
-    fn flaps(&self, hosts: &[NodeId], lasts: Duration) -> String {
-        let starts = (0..lasts.as_secs())
-            .step_by(FLAP_PERIOD_S)
-            .map(|delay| self.start(Duration::from_secs(delay)));
-        let kill = format!(" for {} kill {}\n", Span(DOWNTIME), list(hosts));
-        starts.map(|start| start + &kill).collect()
-    }
-
-    pub(in crate::search) fn script(&self, plan: &Plan) -> String {
-        let start = self.start(self.delay());
-        let downtime = Span(DOWNTIME);
-        match (&self.action, &self.point) {
-            (Action::Outage { kind, hosts, lasts }, _) => {
-                let fault = match kind {
-                    Outage::Flap => return self.flaps(hosts, *lasts),
-                    Outage::Kill | Outage::Busy(_) | Outage::Vanish => {
-                        format!("kill {}", list(hosts))
-                    }
-                    Outage::Pause => format!("pause {}", list(hosts)),
-                    Outage::Isolate => {
-                        format!("cut {} from {}", list(hosts), list(&peers(plan, hosts)))
-                    }
-                };
-                format!("{start} for {} {fault}\n", Span(*lasts))
-            }
-            (Action::RepeatedLosses { src, dest, requests, .. }, _) => {
-                let mut script = String::new();
-                for words in requests {
-                    for count in (1..).step_by(2).take(ERRORS_OF_LEAK) {
-                        let trigger = format!("{src} requests point {words:?} from {dest}");
-                        script += &format!("when {trigger} {count} times reset this connection\n");
-                    }
-                }
-                script
-            }
-            (Action::Overlap(_) | Action::Command { .. }, _) | (_, None) => String::new(),
-            (Action::KillSender, Some(Point { src: host, .. }))
-            | (Action::KillWaiting { host, .. }, _) => {
-                format!("{start} for {downtime} kill {host}\n")
-            }
-            (Action::KillReceiver, Some(Point { dest, .. })) => {
-                format!("{start} reset this connection\n{start} for {downtime} kill {dest}\n")
-            }
-            (Action::Deploy, Some(Point { kind, src, dest, .. })) => {
-                let host = if *kind == PointKind::Sync { dest } else { src };
-                format!("{start} for {} deploy {host}\n", Span(GRACE_PERIOD))
-            }
-            (Action::LateReply, _) => {
-                format!("{start} for {} hold replies on this connection\n", Span(MAX_LATENESS))
-            }
-            // This trial is about the disk, so the peers learn that their connections are gone.
-            (Action::CutPower, Some(Point { dest, .. })) => {
-                format!(
-                    "{start} for {downtime} kill {dest}\n{} reset {dest}\n",
-                    self.start(DOWNTIME / 2)
-                )
-            }
-            (_, Some(Point { kind: PointKind::Datagram, src, dest, .. })) => {
-                format!("{start} for 100ms cut {src} to {dest}\n")
-            }
-            _ => format!("{start} reset this connection\n"),
-        }
-    }
-}
-
-/// The statement that makes a host and its peers recover, in an execution of this duration.
-pub(in crate::search) fn kill_midway(host: &NodeId, duration: Duration) -> String {
-    format!("at {} for {} kill {host}\n", Span(duration / 2), Span(DOWNTIME))
 }
 
 /// The other hosts whose links may be cut.

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use super::Size;
 use super::tried::OperationId;
-use crate::plan::{Plan, PlannedOperation};
+use crate::plan::script::{self, Fault, Start, Statement};
+use crate::plan::{FaultScript, Plan, PlannedOperation};
 use crate::run::CheckedPlan;
-use crate::run::nemeses::script::{self, Start, Statement};
-use crate::run::nemeses::{Fault, REACTION_TIME, STALL};
+use crate::run::nemeses::{REACTION_TIME, STALL};
 use crate::workloads::generator::LAST;
 
 /// With at most this many operations, coarse changes are skipped: later passes try each operation.
@@ -55,10 +55,9 @@ impl Scenario {
     }
 
     pub(super) fn to_plan(&self) -> Plan {
-        let script = script::write(&self.faults);
         Plan {
             operations: Some(self.operations.clone()),
-            nemesis_script: Some(script).filter(|_| !self.faults.is_empty()),
+            nemesis_script: (!self.faults.is_empty()).then(|| FaultScript::new(&self.faults[..])),
             ..self.plan.clone()
         }
     }

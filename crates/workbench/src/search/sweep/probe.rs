@@ -28,13 +28,12 @@ pub use self::subject::Subject;
 use super::limits::Limits;
 use super::varied;
 use crate::executor::{ExecuteError, Executor, Finished, Job};
-use crate::plan::span::Span;
+use crate::plan::script::{Fault, Statement};
 use crate::plan::{FaultScript, KillStorage, Load, Plan};
 use crate::run::CheckedPlan;
 use crate::run::nemeses::{DISK_ERRORS, KILL, STALL};
 use crate::search::judge::{Run, without_faults};
 use crate::search::service::baseline::{ProbeError, baseline};
-use crate::text::joined;
 
 /// A node has threads if they take turns this often during a few operations. The helper threads of
 /// an event loop don't.
@@ -106,12 +105,14 @@ fn watch_workload(
 ) -> Result<Subject, ExecuteError> {
     let (hosts, mut subject) = (plan.hosts(), Subject::default());
     let victims = hosts.iter().enumerate().filter(|(_, host)| restarts && host.accepts(KILL));
-    let names = joined(victims.clone().map(|(_, host)| &host.name), ", ");
+    let names = Vec::from_iter(victims.clone().map(|(_, host)| host.name.clone()));
     for uptime in LENGTHS_S.map(Duration::from_secs) {
         let mut light = light_load(plan, uptime);
         if !names.is_empty() {
-            let script = FaultScript::new(format!("at {} for 1ms kill {names}", Span(uptime)));
-            (light.nemesis_script, light.time_limit) = (Some(script), 2 * uptime);
+            let downtime = Some(Duration::from_millis(1));
+            let kill = Statement::at(uptime, downtime, Fault::Kill(names.clone()));
+            light.nemesis_script = Some(FaultScript::new([kill]));
+            light.time_limit = 2 * uptime;
         }
         let light = CheckedPlan::new(light)?;
         let Finished { conclusion, history } = executor.run(Job::new(&light).with_history())?;

@@ -10,8 +10,8 @@ use super::promise::{POWER_FAILURE, TORN_POWER_FAILURE};
 use super::setup::Setup;
 use super::{promise, swarm, varied};
 use crate::plan::episodes::{Episode, Phase};
+use crate::plan::script::{Fault, Statement};
 use crate::plan::service::PROBE_SEED;
-use crate::plan::span::Span;
 use crate::plan::{FaultScript, KillStorage, Plan};
 use crate::run::nemeses::{ADVERSARY, KILL, LATE, OPERATOR, STALL};
 use crate::run::registry::find_setting;
@@ -191,9 +191,10 @@ impl Turn<'_> {
         // These seeds are about disks, so a test learns in the end that its connections are gone.
         if plan.has_test() {
             let victims = hosts.iter().filter(|host| roles.contains_key(&host.role));
-            let end = Span(plan.time_limit.saturating_sub(Duration::from_nanos(1)));
-            let script = format!("at {end} reset {}", joined(victims.map(|it| &it.name), ", "));
-            plan.nemesis_script = Some(FaultScript::new(script));
+            let nodes = victims.map(|host| host.name.clone()).collect();
+            let end = plan.time_limit.saturating_sub(Duration::from_nanos(1));
+            let reset = Statement::at(end, None, Fault::Reset { nodes, peers: None });
+            plan.nemesis_script = Some(FaultScript::new([reset]));
         }
         // The seeds of a challenge are fixed, and a service does not answer for its database's log.
         let is_torn = tears && !limits.is_official && !plan.has_test();

@@ -212,7 +212,7 @@ fn a_script_of_faults_is_checked_before_the_run() {
     );
     fs::write(&file, "at 1s kill n1\n").expect("writable");
     assert_eq!(
-        planned().expect("it is valid").nemesis_script.as_ref().expect("is there").text(),
+        planned().expect("it is valid").nemesis_script.as_ref().expect("is there").to_string(),
         "at 1s kill n1\n"
     );
 }

@@ -7,10 +7,9 @@ use glomers_node::Random;
 use glomers_protocol::NodeId;
 
 use super::super::FaultContext;
-use super::super::fault::Fault;
-use super::super::links::BadLinks;
 use super::traffic::Kind;
 use crate::plan::Plan;
+use crate::plan::script::{BadLinks, Fault};
 use crate::plan::settings::{Setting, SettingKind};
 use crate::run::cluster::NodeKind;
 

@@ -14,9 +14,7 @@ use std::time::Duration;
 use glomers_protocol::NodeId;
 
 use crate::plan::episodes::{Episode, Episodes, EventKind, Phase, Point, Strike};
-use crate::run::cluster::DiskFault;
-use crate::run::nemeses::fault::Fault;
-use crate::run::nemeses::links::BadLinks;
+use crate::plan::script::{BadLinks, DiskFault, Fault};
 use crate::run::nemeses::stages::Wait;
 use crate::run::nemeses::watcher::MARGIN;
 

@@ -5,8 +5,8 @@ use std::rc::Rc;
 use glomers_protocol::{Header, NodeId, RawValue};
 use glomers_world::{MessageEnd, MessageEvent, World};
 
-use super::TriggerEvent;
 use crate::plan::failure_stack::FailureStack;
+use crate::plan::script::TriggerEvent;
 use crate::run::requests::{self, Decoder, Entry};
 
 /// Something that a host has just done.
@@ -60,5 +60,14 @@ impl Event<'_> {
         let Self::Message(message) = self else { return None };
         let body = serde_json::from_str::<&RawValue>(message.body).ok()?;
         Some(Header::parse(body).ok()?.kind.to_string())
+    }
+}
+
+impl TriggerEvent {
+    /// Whether it is this request or reply, if the trigger's node has sent that.
+    pub(crate) fn is_request(&self, entry: &Entry) -> bool {
+        let Self::Request { is_reply, selector, peer } = self else { return false };
+        let receiver = if entry.is_reply { &entry.src } else { &entry.dest };
+        (*is_reply, peer) == (entry.is_reply, receiver) && entry.matches(selector)
     }
 }

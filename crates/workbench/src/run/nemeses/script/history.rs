@@ -4,18 +4,21 @@ use glomers_check::{Operation, Process, Value};
 use glomers_node::{Random, Time};
 use glomers_protocol::NodeId;
 
-use super::super::fault::Fault;
-use super::super::links::{BadLinks, node_ids};
-use super::super::{Recorded, clock, command_entry, find, script_of};
-use super::{Start, Statement};
+use super::super::{Recorded, clock, command_entry, find, statements_of};
 use crate::plan::FaultScript;
+use crate::plan::script::links::node_ids;
+use crate::plan::script::{self, BadLinks, DiskFault, Fault, Start, Statement};
 use crate::run::CheckedPlan;
-use crate::run::cluster::DiskFault;
 use crate::run::nemeses::{OPERATOR, STALL};
 
 /// The faults in a history as a script that replays them, for a run that was killed before it could
 /// write its own. Faults that are active at the end of the history last until the time limit.
 pub fn of_history(plan: &CheckedPlan, history: &[Operation]) -> FaultScript {
+    FaultScript::new(recorded_statements(plan, history))
+}
+
+/// The statements of [`of_history`].
+pub(crate) fn recorded_statements(plan: &CheckedPlan, history: &[Operation]) -> Vec<Statement> {
     let entries: Vec<&Operation> =
         history.iter().filter(|operation| operation.process == Process::Nemesis).collect();
     let mut record: Vec<Recorded> = Vec::new();
@@ -68,7 +71,7 @@ pub fn of_history(plan: &CheckedPlan, history: &[Operation]) -> FaultScript {
             }
         }
     }
-    script_of(&record)
+    statements_of(&record)
 }
 
 /// An action of the nemesis, with the name of its fault.
@@ -112,7 +115,7 @@ fn ending(active: &[Active<'_>], name: &str, now: Time) -> Option<usize> {
 /// A statement that the history quotes: at the start of a stall or a late message, and at both ends
 /// of an attack.
 fn parse_quoted(plan: &CheckedPlan, text: &str) -> Option<Statement> {
-    super::in_plan(text, plan).ok()?.pop()
+    script::parse_quoted(text, &plan.nodes, &plan.drivers())
 }
 
 /// A random fault, with its strength from the plan and its targets from the history.

@@ -9,8 +9,8 @@ use glomers_node::Time;
 use glomers_protocol::NodeId;
 use glomers_world::{ConnectionEvent, Side, World};
 
-use super::super::fault::Fault;
-use super::{Event, Start, Statement, Trigger, TriggerEvent};
+use super::Event;
+use crate::plan::script::{Fault, Start, Statement, Trigger, TriggerEvent};
 use crate::run::CheckedPlan;
 use crate::run::account::Omission;
 use crate::run::nemeses::{FaultContext, InjectionId, REACTION_TIME};

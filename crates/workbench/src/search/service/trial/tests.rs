@@ -6,6 +6,7 @@ use super::*;
 use crate::run::account::{Effect, InjectedFault};
 use crate::run::requests::{Entry, Tracker};
 use crate::search::service::points::points;
+use crate::text::joined;
 
 /// The entries of one request, on a connection with this number.
 fn exchange(number: u64, hosts: [&str; 2], request: &str, syncs: bool) -> Vec<Entry> {
@@ -30,6 +31,32 @@ fn a_fault_is_aimed_at_the_occurrence_that_writes() {
     let trial = Trial::new(Action::LoseReply, Some(&points[1]), DOWNTIME);
     assert_eq!(trial.to_string(), "lost reply, at api → db \"SADD jobs\", in POST /jobs");
     assert_eq!(trial.aim(), Some((39, Duration::ZERO)));
+}
+
+#[test]
+fn each_action_has_its_statements() {
+    let entries = exchange(0, ["api", "db"], "SADD jobs", false);
+    let point = points(&[], &entries, &[], |entry| entry.name.clone()).remove(0);
+    let plan = Plan { nodes: vec!["api".into(), "db".into()], ..Plan::new("echo", 0) };
+    let outage = |kind| Action::Outage { kind, hosts: vec!["db".into()], lasts: 9 * DOWNTIME };
+    for (action, expected) in [
+        (Action::KillSender, "REQUEST for 1s kill api"),
+        (Action::LoseRequest, "REQUEST reset this connection"),
+        (Action::Deploy, "REQUEST for 10s deploy api"),
+        (Action::LoseReply, "REPLY reset this connection"),
+        (Action::LateReply, "REPLY for 70s hold replies on this connection"),
+        (Action::KillReceiver, "REPLY reset this connection; REPLY for 1s kill db"),
+        (Action::CutPower, "REPLY for 1s kill db; REPLY after 500ms reset db"),
+        (outage(Outage::Pause), "REQUEST for 9s pause db"),
+        (outage(Outage::Isolate), "REQUEST for 9s cut api from db"),
+        (outage(Outage::Flap), "REQUEST for 1s kill db; REQUEST after 8s for 1s kill db"),
+    ] {
+        let expected = expected
+            .replace("REQUEST", r#"when api requests point "SADD jobs" from db"#)
+            .replace("REPLY", r#"when db answers point "SADD jobs" from api"#);
+        let statements = Trial::new(action, Some(&point), DOWNTIME).statements(&plan);
+        assert_eq!(joined(&statements, "; "), expected);
+    }
 }
 
 #[test]

@@ -50,7 +50,7 @@ fn every_seed_gives_a_valid_plan() {
 #[test]
 fn no_option_turns_off_the_calm_period() {
     let random = Plan { nemesis: vec!["partition".to_owned()], ..Plan::new("lin-kv", 0) };
-    let script = Some(FaultScript::new("at 1s cut n5 from n1"));
+    let script = Some(FaultScript::from_text("at 1s cut n5 from n1"));
     let scripted = Plan { nemesis_script: script, ..Plan::new("lin-kv", 0) };
     for plan in [random, scripted] {
         for bits in 0..32 {
@@ -115,7 +115,7 @@ fn seeds_grow_unless_the_plan_depends_on_its_length() {
     };
     assert_eq!(lengths(plan(), false), [10, 20, 60, 60]);
     assert_eq!(lengths(plan(), true), [60; 4]);
-    let nemesis_script = Some(FaultScript::new("at 30s kill n1"));
+    let nemesis_script = Some(FaultScript::from_text("at 30s kill n1"));
     assert_eq!(lengths(Plan { nemesis_script, ..plan() }, false), [60; 4]);
 }
 

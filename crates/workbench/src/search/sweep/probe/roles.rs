@@ -2,8 +2,8 @@
 
 use super::subject::Subject;
 use crate::plan::episodes::{Episode, Phase, Strike};
+use crate::plan::script::DiskFault;
 use crate::plan::{Plan, PlannedHost};
-use crate::run::cluster::DiskFault;
 use crate::run::nemeses::STALL;
 use crate::search::sweep::promise::replicas;
 

@@ -186,7 +186,7 @@ fn second_plan(probe: &Plan, concurrency: usize) -> Plan {
 
 fn kill_plan(probe: &Plan, host: &NodeId, execution: Duration) -> Plan {
     Plan {
-        nemesis_script: Some(FaultScript::new(trial::kill_midway(host, execution))),
+        nemesis_script: Some(FaultScript::new([trial::kill_midway(host, execution)])),
         time_limit: execution + DOWNTIME + RECOVERY,
         ..probe.clone()
     }

@@ -8,9 +8,8 @@ use glomers_protocol::NodeId;
 
 use super::Examination;
 use crate::plan::cases::Gap;
+use crate::plan::script::{Fault, Statement};
 use crate::run::account::Account;
-use crate::run::nemeses::Fault;
-use crate::run::nemeses::script::Statement;
 use crate::search::judge::effects::data::Data;
 use crate::search::judge::effects::operation::Layout;
 use crate::search::judge::effects::readings::{self, Cut, Wait};

@@ -13,19 +13,19 @@ pub(crate) struct BadLinks {
 }
 
 impl BadLinks {
-    pub(super) fn add(&mut self, src: &NodeId, dest: &NodeId) {
+    pub(crate) fn add(&mut self, src: &NodeId, dest: &NodeId) {
         self.sources.entry(dest.clone()).or_default().insert(src.clone());
     }
 
     /// Adds every link from a node in `sources` to one in `dests`.
-    pub(super) fn add_all(&mut self, sources: &[NodeId], dests: &[NodeId]) {
+    pub(crate) fn add_all(&mut self, sources: &[NodeId], dests: &[NodeId]) {
         for dest in dests {
             sources.iter().filter(|src| *src != dest).for_each(|src| self.add(src, dest));
         }
     }
 
     /// Every link between the two groups, in both directions.
-    pub(super) fn between(one: &[NodeId], other: &[NodeId]) -> Self {
+    pub(crate) fn between(one: &[NodeId], other: &[NodeId]) -> Self {
         let mut links = Self::default();
         links.add_all(one, other);
         links.add_all(other, one);
@@ -33,7 +33,7 @@ impl BadLinks {
     }
 
     /// Removes all links of a node.
-    pub(super) fn leave_out(&mut self, node: &NodeId) {
+    pub(crate) fn leave_out(&mut self, node: &NodeId) {
         self.sources.remove(node);
         for sources in self.sources.values_mut() {
             sources.remove(node);
@@ -41,24 +41,38 @@ impl BadLinks {
         self.sources.retain(|_, sources| !sources.is_empty());
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    /// The senders and the receivers.
+    pub(super) fn hosts(&self) -> BTreeSet<&NodeId> {
+        self.sources.keys().chain(self.sources.values().flatten()).collect()
+    }
+
+    /// Lets `replace` change both ends of each link.
+    pub(super) fn replace_hosts(&mut self, replace: &dyn Fn(&mut NodeId)) {
+        for (mut src, mut dest) in std::mem::take(self).pairs() {
+            replace(&mut src);
+            replace(&mut dest);
+            self.add(&src, &dest);
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
         self.sources.is_empty()
     }
 
     /// The pairs of sender and receiver.
-    pub(super) fn pairs(&self) -> impl Iterator<Item = (NodeId, NodeId)> {
+    pub(crate) fn pairs(&self) -> impl Iterator<Item = (NodeId, NodeId)> {
         self.sources
             .iter()
             .flat_map(|(dest, sources)| sources.iter().map(|src| (src.clone(), dest.clone())))
     }
 
-    pub(super) fn to_links(&self) -> Links {
+    pub(crate) fn to_links(&self) -> Links {
         Links::directed(self.pairs())
     }
 
     /// The links as a value for the history: a vector of `word` and a map from each receiver to the
     /// set of its senders.
-    pub(super) fn to_value(&self, word: &'static str) -> Value {
+    pub(crate) fn to_value(&self, word: &'static str) -> Value {
         let entry = |(dest, sources): (&NodeId, &BTreeSet<NodeId>)| {
             let sources = sources.iter().map(|src| Value::from(src.as_str())).collect();
             (Value::from(dest.as_str()), Value::Set(sources))
@@ -70,7 +84,7 @@ impl BadLinks {
     }
 
     /// The inverse of [`to_value`](Self::to_value).
-    pub(super) fn from_value(value: &Value) -> Option<Self> {
+    pub(crate) fn from_value(value: &Value) -> Option<Self> {
         let mut links = Self::default();
         for (dest, sources) in value.as_sequence()?.get(1)?.as_map()? {
             links.add_all(&node_ids(sources)?, &[NodeId::from(dest.as_str()?)]);
@@ -109,12 +123,12 @@ impl BadLinks {
 }
 
 /// Every link between two nodes, each direction separately.
-pub(super) fn all_links(nodes: &[NodeId]) -> Vec<(NodeId, NodeId)> {
+pub(crate) fn all_links(nodes: &[NodeId]) -> Vec<(NodeId, NodeId)> {
     let pairs = nodes.iter().flat_map(|src| nodes.iter().map(move |dest| (src, dest)));
     pairs.filter(|(src, dest)| src != dest).map(|(src, dest)| (src.clone(), dest.clone())).collect()
 }
 
 /// The nodes in a set of names from the history.
-pub(super) fn node_ids(names: &Value) -> Option<Vec<NodeId>> {
+pub(crate) fn node_ids(names: &Value) -> Option<Vec<NodeId>> {
     names.as_elements()?.iter().map(|name| name.as_str().map(NodeId::from)).collect()
 }

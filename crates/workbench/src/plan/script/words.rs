@@ -1,6 +1,6 @@
 //! Splits a fault script into statements and words.
 
-use super::ScriptError;
+use crate::plan::document::Mistake;
 
 /// A word, a comma, a quoted text, or the end of a statement, with its position.
 #[derive(Debug, Clone, Copy)]
@@ -11,11 +11,11 @@ pub(super) struct Word<'a> {
 }
 
 impl Word<'_> {
-    pub(super) fn error(self, problem: impl Into<String>) -> ScriptError {
-        ScriptError { line: self.line, column: self.column, problem: problem.into() }
+    pub(super) fn error(self, problem: impl Into<String>) -> Mistake {
+        Mistake { line: self.line, column: self.column, problem: problem.into() }
     }
 
-    pub(super) fn expected(self, what: &str) -> ScriptError {
+    pub(super) fn expected(self, what: &str) -> Mistake {
         match self.text {
             "" => self.error(format!("the statement ends here, where {what} was expected")),
             text => self.error(format!("expected {what}, found {text:?}")),

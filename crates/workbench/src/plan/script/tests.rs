@@ -1,15 +1,25 @@
+use std::time::Duration;
+
+use serde_json::json;
+
 use super::*;
 use crate::plan::numbered_nodes;
 
-fn read(text: &str) -> Result<Vec<Statement>, ScriptError> {
-    statements(&FaultScript::new(text), &numbered_nodes(4))
+fn read(text: &str) -> Result<Vec<Statement>, Mistake> {
+    let statements = parse::statements(text, context())?;
+    assert_eq!(context().check(&statements), Ok(()), "{text:?}");
+    Ok(statements)
+}
+
+fn context() -> Context {
+    Context::of_hosts(numbered_nodes(4), vec!["test".into()])
 }
 
 /// Parses a script and writes it back in normal form.
 #[track_caller]
 fn normal(text: &str) -> String {
     let statements = read(text).unwrap_or_else(|error| panic!("{text:?}: {error}"));
-    write(&statements).text().trim_end().to_owned()
+    FaultScript::new(statements).to_string().trim_end().to_owned()
 }
 
 #[test]
@@ -143,6 +153,57 @@ fn errors_have_a_line_and_a_column() {
 }
 
 #[test]
+fn edited_statements_are_checked_like_a_text() {
+    type Edit = fn(&mut Vec<Statement>);
+    let keep: Edit = |_| {};
+    let to_test: Edit = |all| {
+        all[0].fault.as_mut().unwrap().replace_hosts(&|host| *host = "test".into());
+    };
+    let cases: [(&str, Edit, Option<&str>); 8] = [
+        ("at 1s kill n0\nat 2s heal", |all| all.reverse(), Some("line 2, column 1: 1s is before")),
+        ("at 1s n4 joins\nat 1s kill n4", |all| all.reverse(), Some("found \"n4\"")),
+        ("at 1s n4 joins\nwhen n4 syncs heal", |all| all.reverse(), None),
+        ("at 1s n4 joins\nwhen n4 syncs heal", |all| _ = all.remove(0), Some("found \"n4\"")),
+        ("at 1s kill n0", to_test, Some("of this run (n0, n1, n2, n3), found \"test\"")),
+        ("at 1s reset n0", to_test, None),
+        ("when test syncs cut n0 from test", keep, None),
+        ("at 1s lose message 1 from n0 to lin-kv", keep, None),
+    ];
+    for (text, edit, expected) in cases {
+        let mut statements = read(text).expect(text);
+        edit(&mut statements);
+        match (context().check(&statements), expected) {
+            (Ok(()), None) => {}
+            (Err(mistake), Some(expected)) if mistake.to_string().contains(expected) => {}
+            (result, _) => panic!("{text:?}: {result:?}"),
+        }
+    }
+}
+
+#[test]
+fn a_parsed_script_is_stored_as_it_was_written() {
+    let text = "# Everything stops.\nat 1 s kill all";
+    let mut plan = Plan::new("echo", 0);
+    plan.nemesis_script = Some(FaultScript::from_text(text));
+    let expected = Statement::at(Duration::from_secs(1), None, Fault::Kill(plan.nodes.clone()));
+    assert_eq!(plan.check_script(), Ok(&[expected][..]));
+    assert_eq!(json!(plan)["nemesis_script"], text);
+
+    plan.nodes.pop();
+    assert!(plan.check_script().is_err(), "a statement names the removed node");
+    assert_eq!(plan.reparse_script(), Ok(()));
+}
+
+#[test]
+fn a_stored_script_that_no_longer_parses_opens_and_keeps_its_mistake() {
+    let mut stored = json!(Plan::new("echo", 0));
+    stored["nemesis_script"] = "\nat 1s explode n1".into();
+    let mut plan = Plan::deserialize(&stored).expect("it has the keys of a plan");
+    assert_eq!(plan.check_script().expect_err("the fault is unknown").line, 2);
+    assert_eq!(json!(plan), stored);
+}
+
+#[test]
 fn no_text_makes_the_reader_panic() {
     let mut random = glomers_node::Random::derive(1, "scripts");
     let pieces = [
@@ -192,8 +253,8 @@ fn no_text_makes_the_reader_panic() {
         let text: Vec<&str> = (0..count).filter_map(|_| random.choose(&pieces).copied()).collect();
         for text in [text.join(" "), text.concat()] {
             if let Ok(statements) = read(&text) {
-                let written = write(&statements);
-                assert_eq!(read(written.text()).as_ref(), Ok(&statements), "{text:?}");
+                let written = FaultScript::new(&statements[..]).to_string();
+                assert_eq!(read(&written).as_ref(), Ok(&statements), "{text:?}");
             }
         }
     }

@@ -6,63 +6,34 @@ use glomers_protocol::NodeId;
 use glomers_world::internal::stalls::{Point, Site};
 use glomers_world::{MessageEnd, Side, services};
 
-use super::super::connection::ConnectionFault;
-use super::super::fault::Fault;
-use super::super::links::BadLinks;
-use super::super::rules::NthMessage;
+use super::context::{Context, known_nodes};
+use super::fault::{ConnectionFault, DiskFault, Fault, NthMessage};
+use super::links::BadLinks;
+use super::statement::{Selector, Start, Statement, Trigger, TriggerEvent};
 use super::words::{Word, sentences};
-use super::{ScriptError, Start, Statement, Trigger, TriggerEvent};
-use crate::plan::cluster_file::varied::{Assignment, Rollout};
+use crate::plan::cluster_file::varied::Assignment;
+use crate::plan::document::Mistake;
 use crate::plan::span::Span;
 use crate::plan::{OperatorCommand, name_problem};
-use crate::run::cluster::DiskFault;
-use crate::run::requests::Selector;
 
 const FAULTS: &str = "cut, lose, slow, delay, hold, duplicate, reorder, kill, pause, skew, stall, \
     fail, reset, deploy, run, `NODE joins`, `NODE leaves` or heal";
 
-/// With a `rollout`, the text must be a whole script.
-pub(super) fn statements(
-    text: &str,
-    nodes: &[NodeId],
-    drivers: &[NodeId],
-    commands: Option<&[OperatorCommand]>,
-    mut rollout: Option<Rollout>,
-) -> Result<Vec<Statement>, ScriptError> {
+pub(super) fn statements(text: &str, mut context: Context) -> Result<Vec<Statement>, Mistake> {
     let mut statements = Vec::new();
-    let mut latest: Option<(Duration, usize)> = None;
-    let mut nodes = nodes.to_vec();
     let sentences = sentences(text);
     let joining = joining(&sentences);
     for (line, words) in &sentences {
-        let (first, line) = (words[0], *line);
-        let mut reader =
-            Reader { words, next: 0, nodes: &nodes, joining: &joining, drivers, commands };
+        let mut reader = Reader {
+            words,
+            next: 0,
+            nodes: &context.nodes,
+            joining: &joining,
+            drivers: &context.drivers,
+            commands: context.commands.as_deref(),
+        };
         let statement = reader.statement()?;
-        if let Start::At(time) = statement.start {
-            if let Some((earlier, earlier_line)) = latest.filter(|(earlier, _)| time < *earlier) {
-                let problem = format!(
-                    "{} is before {} of line {earlier_line}; list the statements in order of time",
-                    Span(time),
-                    Span(earlier)
-                );
-                return Err(first.error(problem));
-            }
-            latest = Some((time, line));
-        }
-        if let Some(Fault::Join(node)) = &statement.fault {
-            nodes.push(node.clone());
-        }
-        if let Some(Fault::Deploy(hosts, Some(change))) = &statement.fault {
-            // Whether a change is allowed depends on those before it.
-            if !matches!(statement.start, Start::At(_)) {
-                return Err(first.error("a deploy that changes a value needs `at` as its start"));
-            }
-            if let Some(rollout) = &mut rollout {
-                let changed = hosts.iter().try_for_each(|host| rollout.change(host, change));
-                changed.map_err(|problem| first.error(problem))?;
-            }
-        }
+        context.advance(&statement, *line).map_err(|problem| words[0].error(problem))?;
         statements.push(statement);
     }
     Ok(statements)
@@ -74,21 +45,19 @@ fn joining(sentences: &[(usize, Vec<Word<'_>>)]) -> Vec<NodeId> {
     pairs.filter(|pair| pair[1].text == "joins").map(|pair| NodeId::from(pair[0].text)).collect()
 }
 
+/// Reads one statement, with the parts of its [`Context`].
 struct Reader<'a> {
     words: &'a [Word<'a>],
     next: usize,
-    /// The nodes that exist at this point of the script.
     nodes: &'a [NodeId],
     /// Nodes that the statement may name although they join later in the script.
     joining: &'a [NodeId],
-    /// The test or the clients of a cluster file. Only triggers and faults of links may name them.
     drivers: &'a [NodeId],
-    /// The operator commands, if they are known.
     commands: Option<&'a [OperatorCommand]>,
 }
 
 impl<'a> Reader<'a> {
-    fn statement(&mut self) -> Result<Statement, ScriptError> {
+    fn statement(&mut self) -> Result<Statement, Mistake> {
         let word = self.take();
         let start = match word.text {
             "at" => {
@@ -129,7 +98,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn trigger(&mut self) -> Result<Trigger, ScriptError> {
+    fn trigger(&mut self) -> Result<Trigger, Mistake> {
         let node = self.node()?;
         let verb = self.take();
         let event = match verb.text {
@@ -170,7 +139,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Whether `with retries` follows a trigger with this verb.
-    fn retries(&mut self, verb: Word<'a>) -> Result<bool, ScriptError> {
+    fn retries(&mut self, verb: Word<'a>) -> Result<bool, Mistake> {
         if !self.keyword("with") {
             return Ok(false);
         }
@@ -182,7 +151,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn message_type(&mut self) -> Result<String, ScriptError> {
+    fn message_type(&mut self) -> Result<String, Mistake> {
         match self.take() {
             word @ Word { text: "" | ",", .. } => {
                 Err(word.expected("the type of a message, such as append_entries"))
@@ -192,14 +161,14 @@ impl<'a> Reader<'a> {
     }
 
     /// `"became leader"`. A line of a log has no line break, and the text is shown in terminals.
-    fn quoted(&mut self) -> Result<String, ScriptError> {
+    fn quoted(&mut self) -> Result<String, Mistake> {
         let word = self.take();
         let text = serde_json::from_str::<String>(word.text).ok();
         text.filter(|text| !text.is_empty() && !text.contains(char::is_control))
             .ok_or_else(|| word.expected("printable text in double quotes"))
     }
 
-    fn fault(&mut self) -> Result<Option<Fault>, ScriptError> {
+    fn fault(&mut self) -> Result<Option<Fault>, Mistake> {
         let word = self.take();
         if !matches!(word.text, "cut" | "lose" | "slow" | "delay" | "hold" | "reset") {
             self.drivers = &[];
@@ -297,7 +266,7 @@ impl<'a> Reader<'a> {
     }
 
     /// `this connection` or `connection 7`, after `on` if it is held.
-    fn connection(&mut self, held: Option<Side>) -> Result<Fault, ScriptError> {
+    fn connection(&mut self, held: Option<Side>) -> Result<Fault, Mistake> {
         held.map(|_| self.expect("on")).transpose()?;
         let is_triggered = self.accept("this");
         self.expect("connection")?;
@@ -307,7 +276,7 @@ impl<'a> Reader<'a> {
     }
 
     /// `with program=v2`, if that follows.
-    fn change(&mut self) -> Result<Option<Assignment>, ScriptError> {
+    fn change(&mut self) -> Result<Option<Assignment>, Mistake> {
         if !self.accept("with") {
             return Ok(None);
         }
@@ -317,7 +286,7 @@ impl<'a> Reader<'a> {
     }
 
     /// `compact on db-1`.
-    fn command(&mut self) -> Result<Fault, ScriptError> {
+    fn command(&mut self) -> Result<Fault, Mistake> {
         let name = self.take();
         if matches!(name.text, "" | ",") {
             return Err(name.expected("the name of an operator command"));
@@ -337,7 +306,7 @@ impl<'a> Reader<'a> {
     }
 
     /// `n1 from n2, n3`, or `n1 to n2 and n2, n3 to n1`.
-    fn links(&mut self) -> Result<BadLinks, ScriptError> {
+    fn links(&mut self) -> Result<BadLinks, Mistake> {
         let mut links = BadLinks::default();
         if self.accept("nobody") {
             return Ok(links);
@@ -362,7 +331,7 @@ impl<'a> Reader<'a> {
     }
 
     /// `n1, n2`, `all`, or the keyword for an empty list.
-    fn some_nodes(&mut self) -> Result<Vec<NodeId>, ScriptError> {
+    fn some_nodes(&mut self) -> Result<Vec<NodeId>, Mistake> {
         if self.accept("all") {
             return Ok(self.nodes.to_vec());
         }
@@ -380,7 +349,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Some nodes, or `others`: all but `nodes`.
-    fn peers(&mut self, nodes: &[NodeId]) -> Result<Vec<NodeId>, ScriptError> {
+    fn peers(&mut self, nodes: &[NodeId]) -> Result<Vec<NodeId>, Mistake> {
         if !self.accept("others") {
             return self.some_nodes();
         }
@@ -388,7 +357,7 @@ impl<'a> Reader<'a> {
     }
 
     /// `2 from n1 to n2`.
-    fn nth_message(&mut self) -> Result<NthMessage, ScriptError> {
+    fn nth_message(&mut self) -> Result<NthMessage, Mistake> {
         let position = self.ordinal()?;
         self.expect("from")?;
         let src = self.node_or_service()?;
@@ -396,13 +365,13 @@ impl<'a> Reader<'a> {
         Ok(NthMessage { src, dest: self.node_or_service()?, position })
     }
 
-    fn node_or_service(&mut self) -> Result<NodeId, ScriptError> {
+    fn node_or_service(&mut self) -> Result<NodeId, Mistake> {
         let is_service = services::find(self.peek().text).is_some();
         if is_service { Ok(self.take().text.into()) } else { self.node() }
     }
 
     /// `at write(state) hit 2`, or `at 0x4a3f:9f3a01c2 worker store 1`.
-    fn site(&mut self) -> Result<Site, ScriptError> {
+    fn site(&mut self) -> Result<Site, Mistake> {
         self.expect("at")?;
         let word = self.take();
         let point: Point = word.text.parse().map_err(|()| {
@@ -415,7 +384,7 @@ impl<'a> Reader<'a> {
         Ok(Site { point, hit, stores, is_of_worker })
     }
 
-    fn ordinal<T: TryFrom<u64>>(&mut self) -> Result<T, ScriptError> {
+    fn ordinal<T: TryFrom<u64>>(&mut self) -> Result<T, Mistake> {
         let word = self.take();
         let number = word.text.parse::<u64>().ok().filter(|number| *number > 0);
         number.and_then(|it| it.try_into().ok()).ok_or_else(|| word.expected("a number above 0"))
@@ -431,19 +400,15 @@ impl<'a> Reader<'a> {
         self.is_keyword(word) && self.accept(word)
     }
 
-    fn node(&mut self) -> Result<NodeId, ScriptError> {
+    fn node(&mut self) -> Result<NodeId, Mistake> {
         let word = self.take();
         let mut known = self.nodes.iter().chain(self.joining).chain(self.drivers);
         let node = known.find(|node| node.as_str() == word.text);
-        node.cloned().ok_or_else(|| {
-            let known: Vec<&str> = self.nodes.iter().take(10).map(NodeId::as_str).collect();
-            let more = if self.nodes.len() > known.len() { ", …" } else { "" };
-            word.expected(&format!("a node of this run ({}{more})", known.join(", ")))
-        })
+        node.cloned().ok_or_else(|| word.expected(&known_nodes(self.nodes)))
     }
 
     /// The name of a joining node, which must be new.
-    fn new_node(&self, word: Word<'a>) -> Result<NodeId, ScriptError> {
+    fn new_node(&self, word: Word<'a>) -> Result<NodeId, Mistake> {
         let node = NodeId::from(word.text);
         if self.nodes.contains(&node) {
             return Err(word.error(format!(
@@ -457,19 +422,19 @@ impl<'a> Reader<'a> {
     }
 
     /// `2s`, `200ms`, `1.5 min`.
-    fn duration(&mut self) -> Result<Duration, ScriptError> {
+    fn duration(&mut self) -> Result<Duration, Mistake> {
         self.duration_after("")
     }
 
     /// `+2s`, `2s` or `-200ms`.
-    fn offset_ns(&mut self) -> Result<i64, ScriptError> {
+    fn offset_ns(&mut self) -> Result<i64, Mistake> {
         let (prefix, sign) = if self.peek().text.starts_with('-') { ("-", -1) } else { ("", 1) };
         // A duration is at most a day.
         Ok(sign * self.duration_after(prefix)?.as_nanos() as i64)
     }
 
     /// A duration whose first word starts with `prefix`.
-    fn duration_after(&mut self, prefix: &str) -> Result<Duration, ScriptError> {
+    fn duration_after(&mut self, prefix: &str) -> Result<Duration, Mistake> {
         let word = self.take();
         let unit = if word.text.ends_with(char::is_numeric) { self.take().text } else { "" };
         match format!("{}{unit}", &word.text[prefix.len()..]).parse() {
@@ -479,7 +444,7 @@ impl<'a> Reader<'a> {
     }
 
     /// `20%` or `0.2`.
-    fn probability(&mut self) -> Result<f64, ScriptError> {
+    fn probability(&mut self) -> Result<f64, Mistake> {
         let word = self.take();
         let number = match word.text.strip_suffix('%') {
             Some(percent) => percent.parse::<f64>().map(|percent| percent / 100.0),
@@ -491,7 +456,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn expect(&mut self, text: &str) -> Result<(), ScriptError> {
+    fn expect(&mut self, text: &str) -> Result<(), Mistake> {
         let word = self.take();
         if word.text == text { Ok(()) } else { Err(word.expected(&format!("`{text}`"))) }
     }
