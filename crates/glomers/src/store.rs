@@ -6,7 +6,7 @@
 //! - [`overview`] is a run's entry in a list. It is cached, so that listing thousands of runs is
 //!   fast.
 //! - `project` records the location and the files of a run's project, and finds it elsewhere.
-//! - `related` names the original of a shrunk run, and the sweep that stored a run.
+//! - `related` names the original of a shrunk run, and has the `sweep` that stored a run.
 //! - [`retention`] chooses the runs to delete, by their age, number and size.
 
 pub mod overview;
@@ -16,6 +16,7 @@ pub mod retention;
 pub(crate) mod rows;
 pub mod run_directory;
 pub mod summary;
+pub(crate) mod sweep;
 pub mod sweep_file;
 
 use std::path::{Component, Path, PathBuf};

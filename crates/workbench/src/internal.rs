@@ -51,9 +51,7 @@ pub use crate::search::sweep::grid::{Cell, Grid};
 pub use crate::search::sweep::limits::Limits;
 pub use crate::search::sweep::probe::{Subject, is_nondeterministic, probe};
 pub use crate::search::sweep::problems::Problem;
-pub use crate::search::sweep::report::{
-    Unit, describe_tried, details_without_rows, doubts, is_in_rows, unjudged, with_partial_results,
-};
+pub use crate::search::sweep::report::Unit;
 pub use crate::search::sweep::rows::CaseRow;
 pub use crate::search::sweep::setup::fit_to_test;
 pub use crate::search::sweep::strategies::{STRATEGIES, Strategy};

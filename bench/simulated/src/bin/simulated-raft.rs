@@ -28,5 +28,5 @@ fn main() -> ExitCode {
         simulation.swarm(first..first + seeds, move |node| LinKvServer::tuned_router(node, tuning));
     let minutes = began.elapsed().as_secs_f64() / 60.0;
     println!("{report}\n{:.0} seeds a minute", seeds as f64 / minutes);
-    ExitCode::from(u8::from(!report.groups().is_empty()))
+    ExitCode::from(u8::from(report.findings().has_failures()))
 }

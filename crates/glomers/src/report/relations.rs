@@ -5,57 +5,17 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use askama::Template;
-use glomers_workbench::diagnosis::trail::Step;
-use glomers_workbench::internal::{SourceLine, source_lines};
 
-use super::findings::{self, Finding};
 use super::page::title::{test_name, title};
 use super::page::{one_file, style_sheet};
+use super::sweep_page::SweepPage;
 use crate::platform::atomic_file;
-use crate::store::related::{Related, Sweep};
+use crate::store::related::Related;
 use crate::store::run_directory::files;
 use crate::store::run_directory::manifest::{NodeProgram, RunFile};
 use crate::store::summary::RunSummary;
+use crate::store::sweep::Sweep;
 use crate::store::{SWEEP_PAGE, Store};
-
-#[derive(Template)]
-#[template(path = "sweep.html")]
-pub(super) struct SweepPage<'a> {
-    pub(super) sweep: &'a Sweep,
-    /// The address of a run's page, before and after the run's name.
-    pub(super) around_run: [&'a str; 2],
-    /// The style, if the page must work without a server.
-    pub(super) inlined: Option<String>,
-}
-
-impl SweepPage<'_> {
-    /// What the page counts.
-    fn unit(&self) -> &'static str {
-        if self.sweep.is_of_service { "run" } else { "seed" }
-    }
-
-    /// The steps of a finding's run, each with its time and the lines that no earlier one has.
-    fn steps(&self, finding: &Finding<'_>) -> Vec<(String, &Step, &[SourceLine])> {
-        let steps = finding.run.and_then(|run| self.sweep.steps.get(run));
-        let mut rows: Vec<(String, &Step, &[SourceLine])> = Vec::new();
-        for step in steps.into_iter().flatten() {
-            let source = source_lines(step);
-            let is_new = rows.iter().all(|(.., quoted)| *quoted != source);
-            let time = format!("{:.3} s", step.time.as_ns() as f64 / 1e9);
-            rows.push((time, step, if is_new { source } else { &[] }));
-        }
-        rows
-    }
-
-    /// The findings that count, and the others. Each comes with the ID of its element.
-    fn findings(&self) -> [Vec<(String, Finding<'_>)>; 2] {
-        let all = (1..).zip(findings::of(self.sweep)).map(|(index, finding)| match finding.row {
-            Some((number, _)) => (format!("row-{number}"), finding),
-            None => (format!("group-{index}"), finding),
-        });
-        all.partition::<Vec<_>, _>(|(_, finding)| finding.counts()).into()
-    }
-}
 
 /// Records that a run was shrunk from `original`. An original in another store is not changed.
 pub(crate) fn link_shrunk(original: &Path, shrunk: &Path) -> io::Result<()> {
@@ -72,12 +32,13 @@ pub(crate) fn link_shrunk(original: &Path, shrunk: &Path) -> io::Result<()> {
 
 /// Writes a sweep's page into the `stored` runs and into `store`, and returns a path of it.
 pub(crate) fn link_sweep(
-    mut sweep: Sweep,
-    stored: &[PathBuf],
+    sweep: &Sweep,
+    stored: &[&Path],
     store: Option<&Path>,
 ) -> io::Result<Option<PathBuf>> {
-    let first = stored.first().map(PathBuf::as_path);
+    let first = stored.first().copied();
     let Some(home) = store.or(first) else { return Ok(None) };
+    let mut sweep = sweep.clone();
     if let Some(first) = first {
         let name = test_name(&RunSummary::read(first).into());
         sweep.title = if sweep.is_of_service { name } else { format!("{name} · {}", sweep.title) };
@@ -102,8 +63,9 @@ pub(crate) fn link_sweep(
 pub(crate) fn failed_seed(store: &Path, program: &NodeProgram, seed: u64) -> Option<String> {
     const RECENT_RUNS: usize = 20;
     Store::open(store).ok()?.runs().into_iter().take(RECENT_RUNS).find_map(|run| {
-        let groups = Related::read(&run.directory).sweep?.groups;
-        let failed = groups.into_iter().flat_map(|it| it.details).find(|it| it.seed == seed)?;
+        let mut sweep = Related::read(&run.directory).sweep?;
+        let has_failed = sweep.findings.failures().any(|(_, group)| group.seeds.contains(&seed));
+        let failed = sweep.seeds.remove(&seed).filter(|_| has_failed)?;
         (RunFile::read(&run.directory).ok()?.program == *program).then_some(failed.command)
     })
 }

@@ -9,9 +9,10 @@
 //! - `backlog`: the seeds whose failed runs have no verdict yet;
 //! - `goals`: the nodes' assertions that must hold in at least one run;
 //! - `cases`: the verdicts on a test program's cases; `problems`: a seed's other failures;
-//! - `reruns`: what varies in a message; `rows`: the failures by cause; `acceptance`: their filter;
+//! - `rows`: the failures by cause; `acceptance`: their filter;
 //! - `doubts`: the seeds that are unknown, or valid only with an excuse;
-//! - `report`: the failures in groups, and the verdict; `effects`: what each strategy did;
+//! - `findings`: the rows, failures and doubts as one list, from which every report is rendered;
+//! - `report`: the results of all seeds, and the verdict; `effects`: what each strategy did;
 //! - `tried`: the planned faults of one seed; `coverage` and `grid`: those of all seeds;
 //! - `table`: the events by faults, from which a workload gets its episodes.
 
@@ -22,6 +23,7 @@ pub(crate) mod cases;
 pub(crate) mod coverage;
 pub(crate) mod doubts;
 pub(crate) mod effects;
+mod findings;
 mod goals;
 pub(crate) mod grid;
 pub(crate) mod limits;
@@ -47,10 +49,11 @@ use glomers_check::{RemarkKind, Validity};
 use serde::{Deserialize, Serialize};
 
 use self::backlog::UnfinishedSeed;
+pub use self::findings::{Finding, Findings, Group};
 pub use self::goals::Goals;
 pub use self::limits::Swarm;
 use self::problems::Problem;
-pub use self::report::{Group, Report};
+pub use self::report::Report;
 pub use self::seed::Seed;
 use self::tried::{EpisodeResult, ServiceResult, TrialResult};
 use super::judge::{Judged, Replacement, is_inconclusive};
@@ -193,6 +196,12 @@ impl SeedResult {
         let result = Self::of_run(seed, &judged.run().conclusion, is_varied);
         let has_waited = judged.replacement() == Some(&Replacement::LongerWait);
         Self { recovered_slowly: has_waited && result.validity == Verdict::Valid, ..result }
+    }
+
+    /// The message of a valid seed's first excused failure, or else the seed's verdict.
+    pub fn message(&self) -> &str {
+        let excused = self.allowed_failures.first().filter(|_| self.validity == Verdict::Valid);
+        excused.unwrap_or(&self.sentence)
     }
 
     /// Its planned fault, if it has exactly one.

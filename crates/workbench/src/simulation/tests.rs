@@ -150,11 +150,13 @@ fn a_sweep_checks_that_nodes_recover_after_the_faults() {
         .nemesis(&["partition"], Duration::from_secs(2))
         .time_limit(Duration::from_secs(15));
     let report = simulation.swarm(0..8, |node| Router::new(node).on(echo_at_first));
-    assert_eq!(report.groups()[0].failure.signs(), ["recovery"], "{report}");
+    let findings = report.findings();
+    let (failure, _) = findings.failures().next().expect("a seed has failed");
+    assert_eq!(failure.signs(), ["recovery"], "{report}");
     let report = simulation.swarm(0..8, |_| {
         Router::new(()).on(async |(): &(), Echo { echo }| Ok::<_, RpcError>(EchoOk { echo }))
     });
-    assert!(report.groups().is_empty(), "{report}");
+    report.assert_none_invalid();
 }
 
 /// If this fails, seeds give other runs than in the last release. Increase `GENERATION`, unless

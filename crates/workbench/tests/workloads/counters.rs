@@ -99,7 +99,7 @@ fn a_swarm_without_faults_finds_a_compare_and_set_that_is_retried_after_a_timeou
             Router::new(Stored { node, retries_after_timeout }).on(Stored::add).on(Stored::read)
         })
     };
-    assert!(!swarm(true).groups().is_empty());
+    assert!(swarm(true).findings().has_failures());
     swarm(false).assert_none_invalid();
 }
 

@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use glomers_protocol::text::{count, escape};
-use glomers_workbench::internal::{Acceptance, unjudged};
+use glomers_workbench::internal::Acceptance;
 
-use super::sweep::summary::Summary;
+use super::sweep::summary::{Seeds, Summary};
 use crate::cli::args::store::StoreArgument;
 use crate::cli::cluster::read_accepted;
 use crate::cli::error::CliError;
@@ -38,7 +38,7 @@ impl MergeArguments {
         for file in &self.files {
             collected.read(file)?;
         }
-        let (seeds, skipped) = (collected.range(), warn_about_gaps(&collected));
+        let (range, skipped) = (collected.range(), warn_about_gaps(&collected));
         let Collected { mut results, header, damaged, .. } = collected;
         if damaged > 0 {
             let lines = count(damaged, "line");
@@ -69,7 +69,7 @@ impl MergeArguments {
         let cluster = header.as_ref().and_then(|it| it.cluster.clone());
         let notes = acceptance(cluster.as_deref())?.apply_to(&mut results);
         let report = results.report().with_skipped(skipped);
-        if skipped == 0 && unjudged(&report).next().is_some() {
+        if skipped == 0 && report.unjudged().next().is_some() {
             output::note(
                 "warning: some suspects are not judged. Run their shards again with the same \
                  --out.",
@@ -77,23 +77,26 @@ impl MergeArguments {
         }
         let workload = header.as_ref().map_or("", Header::workload);
         let roster = header.as_ref().map(|it| it.roster.clone()).unwrap_or_default();
-        let mut summary = Summary::of_sweep(workload, &seeds, &report, roster, 0, false);
-        // The results of earlier versions don't show which entries they have matched.
-        summary.notes.extend(current.map(|_| notes));
-        let argv = current.map(|header| header.argv.as_slice());
-        summary.add_suspects(&report, argv);
-        summary.add_seeds(&report, header.iter().flat_map(|it| it.grids.clone()).collect(), argv);
+        let grids = header.iter().flat_map(|it| it.grids.clone()).collect();
+        let seeds = Seeds {
+            range: range.clone(),
+            report,
+            argv: current.map(|header| header.argv.as_slice()),
+            // The results of earlier versions don't show which entries they have matched.
+            acceptance_notes: current.map(|_| notes),
+            ..Seeds::default()
+        };
+        let mut summary = Summary::of_seeds(workload, seeds, roster, grids);
         summary.print_details(self.format)?;
         if let Some(cluster) = cluster {
-            summary.offer_rows(cluster, seeds, &self.store.path);
+            summary.offer_rows(cluster, range, &self.store.path);
         }
-        summary.store = Some(self.store.path);
         // Without this line, stdout is the same as that of a single process with `--out`.
-        if let Some(page) = summary.write_page() {
+        if let Some(page) = summary.write_page(Some(&self.store.path)) {
             output::note(&format!("Report: {page}"));
         }
-        summary.publish_verdict(None, self.format)?;
-        Ok(ExitStatus::of(summary.validity))
+        summary.publish(None, self.format)?;
+        Ok(ExitStatus::of(summary.validity()))
     }
 }
 

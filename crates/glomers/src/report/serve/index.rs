@@ -5,6 +5,7 @@ use std::cmp::Ordering;
 
 use askama::Template;
 use axum::extract::{Query, State};
+use glomers_workbench::search::sweep::Finding;
 use serde::Deserialize;
 
 use super::{Reply, StoreState, blocking, html};
@@ -154,7 +155,8 @@ impl Row {
         let metric =
             |metric: Option<f64>| metric.map(|metric| format!("{metric:.2}")).unwrap_or_default();
         let related = Related::read(&run.directory);
-        let groups = related.sweep.iter().flat_map(|it| it.groups.iter().chain(&it.doubts));
+        let findings = related.sweep.iter().flat_map(|sweep| sweep.findings.iter());
+        let groups = findings.filter_map(Finding::group);
         let failed = groups.map(|group| group.count).reduce(u64::saturating_add);
         Self {
             address: encoded(&run.relative),

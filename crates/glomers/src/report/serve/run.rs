@@ -9,7 +9,7 @@ use super::{Failure, PAGE_POLICY, Reply, SCRIPT_POLICY, Sharing, StoreState, blo
 use crate::report::page::address::encoded;
 use crate::report::page::one_file::ReportError;
 use crate::report::page::{RunPage, one_file};
-use crate::report::relations::SweepPage;
+use crate::report::sweep_page::SweepPage;
 use crate::store::Store;
 use crate::store::related::Related;
 

@@ -1,5 +1,4 @@
-//! What became of a test program's cases in a sweep: a tally for each case, and a row for each
-//! cause of failures.
+//! What became of each case of a test program in a sweep.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -10,19 +9,16 @@ use serde::{Deserialize, Serialize};
 
 use super::SeedResult;
 use super::effects::Roster;
-use super::rows::{self, CaseRow};
 use crate::plan::cases::{CaseResult, CaseVerdict};
 use crate::text::joined;
 
 /// The cases of a sweep.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default)]
 pub struct CaseTable {
     /// In the order of the suite.
     pub tallies: Vec<CaseTally>,
-    /// Their numbers count from 1.
-    pub rows: Vec<CaseRow>,
-    #[serde(default)]
-    reads_state: bool,
+    /// Whether a host has the key `state`.
+    pub reads_state: bool,
 }
 
 /// One case in all seeds.
@@ -35,23 +31,8 @@ pub struct CaseTally {
     pub seeds: [u64; 5],
 }
 
-impl SeedResult {
-    /// Whether the rows of its cases explain its verdict, and no other problem is as serious.
-    pub(super) fn has_rows(&self) -> bool {
-        let validity = Validity::from(self.validity);
-        self.cases.iter().any(|it| it.counts() && it.reason.verdict().validity() == validity)
-            && self.problems.iter().all(|problem| problem.validity() < validity)
-    }
-
-    /// Like [`Self::has_rows`], but the rows of servers count too.
-    pub(super) fn is_in_rows(&self) -> bool {
-        let failures = || self.problems.iter().filter(|it| it.validity() == Validity::Invalid);
-        self.has_rows() || failures().next().is_some() && failures().all(|it| it.server.is_some())
-    }
-}
-
 impl CaseTable {
-    /// Sums the results by case, and groups their failures.
+    /// Sums the results by case.
     pub fn new(roster: &Roster, results: &[SeedResult]) -> Self {
         let tally = |name: &String| CaseTally { name: name.clone(), seeds: [0; 5] };
         let mut tallies: Vec<_> = roster.cases.iter().map(tally).collect();
@@ -73,7 +54,7 @@ impl CaseTable {
                 tallies[index].seeds[verdict as usize] += 1;
             }
         }
-        Self { tallies, rows: rows::of(results), reads_state: roster.reads_state }
+        Self { tallies, reads_state: roster.reads_state }
     }
 
     /// A paragraph on how much the sweep has shown, if any case has met a fault.
@@ -105,17 +86,14 @@ impl CaseTable {
         Some(text + "\n")
     }
 
-    /// The tallies and the rows, as entries of the results.
-    pub fn to_entries(&self) -> [(&'static str, Value); 2] {
+    /// The tallies as a list for the results.
+    pub fn to_value(&self) -> Value {
         let tally = |CaseTally { name, seeds }: &CaseTally| {
             let counts =
                 CaseVerdict::ALL.map(|verdict| (verdict.name(), seeds[verdict as usize].into()));
             Value::record([("name", Value::string(name))].into_iter().chain(counts))
         };
-        [
-            ("cases", Value::Vector(self.tallies.iter().map(tally).collect())),
-            ("rows", Value::Vector(self.rows.iter().map(CaseRow::to_value).collect())),
-        ]
+        Value::Vector(self.tallies.iter().map(tally).collect())
     }
 }
 

@@ -162,7 +162,8 @@ impl<'a> PlanCoverage<'a> {
         self.ignored.iter().map(|it| (it.name.clone(), it.variation.reason().to_owned())).collect()
     }
 
-    pub(super) fn total(&self) -> String {
+    /// `Tried 12 of 14 planned faults`, and how many seeds were random.
+    pub fn total(&self) -> String {
         if self.has_episodes() {
             format!("Tried {}, and {}", self.fraction(), count(self.random_seeds, "random seed"))
         } else if self.random_seeds > 0 {

@@ -93,7 +93,7 @@ impl Cell {
     pub fn label(&self) -> &str {
         match self.state.as_str() {
             "valid" => "survived",
-            state => Doubt::label(state),
+            state => Doubt::from_name(state).map(Doubt::label).unwrap_or(state),
         }
     }
 
@@ -103,7 +103,7 @@ impl Cell {
             let trial = service.trials().find(|trial| trial.index == index)?;
             let (validity, doubt) = match service.batch {
                 Some(_) => (Validity::Valid, trial.is_excused.then_some("excused")),
-                None => (result.validity.into(), Doubt::of(result).as_ref().map(Doubt::name)),
+                None => (result.validity.into(), Doubt::of(result).map(Doubt::name)),
             };
             Some(((validity, trial.is_reached, doubt), result.seed))
         });

@@ -8,12 +8,11 @@ mod text;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use glomers_check::FindingKind;
 use glomers_check::internal::CompactSort;
+use glomers_check::{FindingKind, Validity};
 use serde::{Deserialize, Serialize};
 
 use self::grouping::{Identity, Occurrence};
-pub(super) use self::text::describe;
 use super::SeedResult;
 use super::problems::Problem;
 use crate::plan::cases::{CaseResult, CaseVerdict, Cause, Effect, Reason, Template};
@@ -59,15 +58,6 @@ pub struct CaseRow {
     pub run: Option<String>,
 }
 
-/// The wrong rows of the cases, those to review, and then the failures of servers.
-pub(super) fn of(results: &[SeedResult]) -> Vec<CaseRow> {
-    let groups = grouping::group(results).into_iter();
-    let mut rows = Vec::from_iter(groups.map(|(identity, all)| CaseRow::new(&identity, all)));
-    rows.extend(of_servers(results));
-    rows.compact_sort_by_key(|row| (row.is_of_server(), row.verdict, row.seeds[0]));
-    rows
-}
-
 fn of_servers(results: &[SeedResult]) -> impl Iterator<Item = CaseRow> {
     let mut rows = BTreeMap::new();
     for result in results {
@@ -102,6 +92,21 @@ fn hint_for_server(problem: &Problem) -> Option<String> {
     has_exited.then(|| hint.to_owned())
 }
 
+impl SeedResult {
+    /// Whether the rows of its cases explain its verdict, and no other problem is as serious.
+    pub(super) fn has_rows(&self) -> bool {
+        let validity = Validity::from(self.validity);
+        self.cases.iter().any(|it| it.counts() && it.reason.verdict().validity() == validity)
+            && self.problems.iter().all(|problem| problem.validity() < validity)
+    }
+
+    /// Like [`Self::has_rows`], but the rows of servers count too.
+    pub(super) fn is_in_rows(&self) -> bool {
+        let failures = || self.problems.iter().filter(|it| it.validity() == Validity::Invalid);
+        self.has_rows() || failures().next().is_some() && failures().all(|it| it.server.is_some())
+    }
+}
+
 impl CaseResult {
     /// The verdict and the name of the row that it would have alone. `None` if it does not count.
     pub fn row(&self) -> Option<(CaseVerdict, String)> {
@@ -110,6 +115,15 @@ impl CaseResult {
 }
 
 impl CaseRow {
+    /// The wrong rows of the cases, those to review, and then the failures of servers.
+    pub fn of(results: &[SeedResult]) -> Vec<Self> {
+        let groups = grouping::group(results).into_iter();
+        let mut rows = Vec::from_iter(groups.map(|(identity, all)| Self::new(&identity, all)));
+        rows.extend(of_servers(results));
+        rows.compact_sort_by_key(|row| (row.is_of_server(), row.verdict, row.seeds[0]));
+        rows
+    }
+
     fn new(identity: &Identity, mut all: Vec<Occurrence<'_>>) -> Self {
         let seeds = BTreeSet::from_iter(all.iter().map(|it| it.seed.seed));
         all.compact_sort_by_key(|it| (it.result.reason.verdict(), it.result.cause.is_none()));
@@ -144,8 +158,7 @@ impl CaseRow {
         }
     }
 
-    /// Whether it is an exit or a violated assertion of a server, which also has a
-    /// [`Group`](super::Group).
+    /// Whether it is an exit or a violated assertion of a server.
     pub fn is_of_server(&self) -> bool {
         self.cases.is_empty()
     }

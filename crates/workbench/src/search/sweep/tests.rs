@@ -72,7 +72,7 @@ fn unmet_goals_do_not_depend_on_the_order_of_results() {
     assert_eq!(sizes, [2, 1, 0, 0], "a result keeps only what is new");
     let report = results.report();
     assert_eq!(Vec::from_iter(report.goals().not_seen()), ["Reachable \"b\" at a.rs:2"]);
-    assert!(report.details().contains("never held:\n  Reachable \"b\" at a.rs:2\n"), "{report}");
+    assert!(report.to_string().contains("never held:\n  Reachable \"b\" at a.rs:2\n"), "{report}");
 }
 
 fn missing(results: &Results, seeds: Range<u64>) -> Vec<u64> {
@@ -82,7 +82,8 @@ fn missing(results: &Results, seeds: Range<u64>) -> Vec<u64> {
 #[test]
 fn failures_are_grouped_with_the_shortest_run_first() {
     let report = report(0..20);
-    let seeds: Vec<&[u64]> = report.groups().iter().map(|group| &group.seeds[..]).collect();
+    let findings = report.findings();
+    let seeds: Vec<&[u64]> = findings.failures().map(|(_, group)| &group.seeds[..]).collect();
     assert_eq!(seeds, [&[14, 19][..], &[18, 13, 8, 3]]);
     insta::assert_snapshot!(report, @r"
     2 seeds failed with `stale` (seeds 14 and 19):
@@ -241,6 +242,6 @@ fn the_report_counts_the_seeds_that_may_not_repeat() {
         unrepeatable: (seed > 0).then(|| "n0 was preempted".to_owned()),
         ..result(seed, 1, None)
     };
-    let details = collect((0..3).map(result)).details();
+    let details = collect((0..3).map(result)).to_string();
     assert!(details.contains("2 seeds may not repeat:\n  seed 1: n0 was preempted"), "{details}");
 }

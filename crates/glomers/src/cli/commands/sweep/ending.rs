@@ -7,15 +7,15 @@ use glomers_check::Validity;
 use glomers_protocol::text::{escape, grouped};
 use glomers_workbench::internal::Policy;
 use glomers_workbench::regressions::fails;
+use glomers_workbench::search::sweep::Finding;
 
 use super::account::{Account, Short};
 use super::examples::MAX_STORED;
 use crate::cli::terminal::results::github::Annotation;
 use crate::cli::terminal::verdict::{self, Row, next, screen};
 use crate::execution::Report;
-use crate::report::findings::{self, Finding};
-use crate::store::related::{FailedSeed, Sweep};
 use crate::store::run_directory::files;
+use crate::store::sweep::{NotableSeed, Sweep};
 use crate::text::shell;
 use crate::text::wrap::{self, PAGE_COLUMNS};
 
@@ -30,14 +30,16 @@ const SENTENCE_LINES: usize = 3;
 /// The end of a sweep's report. Text from programs is escaped.
 pub(super) struct Ending<'a> {
     sweep: &'a Sweep,
-    findings: Vec<Finding<'a>>,
+    /// Those that keep the sweep from being valid, the most serious first.
+    findings: Vec<&'a Finding>,
     stored: &'a [Report],
     columns: Option<usize>,
 }
 
 impl<'a> Ending<'a> {
     pub(super) fn new(sweep: &'a Sweep, stored: &'a [Report], columns: Option<usize>) -> Self {
-        let findings = findings::of(sweep).into_iter().filter(Finding::counts).collect();
+        let mut findings = sweep.findings.ranked();
+        findings.retain(|finding| finding.counts());
         Self { sweep, findings, stored, columns }
     }
 
@@ -49,10 +51,10 @@ impl<'a> Ending<'a> {
         let free = LINES.saturating_sub(height(&footer));
 
         // The table also has a heading and an empty line. The only row needs none.
-        let least = if first.row.is_some() { MIN_ACCOUNT_LINES } else { MIN_CAUSE_LINES };
+        let least = if first.row().is_some() { MIN_ACCOUNT_LINES } else { MIN_CAUSE_LINES };
         let fitting = free.saturating_sub(least + 2).max(3);
         let (whole_table, table) = match self.findings.len() {
-            1 if first.row.is_some() => (String::new(), String::new()),
+            1 if first.row().is_some() => (String::new(), String::new()),
             all if all > fitting => (self.table(all), self.table(fitting - 1)),
             all => (String::new(), self.table(all)),
         };
@@ -90,13 +92,13 @@ impl<'a> Ending<'a> {
         let mut annotations = Vec::new();
         for finding in &self.findings {
             let Some(run) = self.run(finding) else { continue };
-            annotations.extend(Annotation::of_run(finding.validity, &finding.sentence, run));
+            annotations.extend(Annotation::of_run(finding.validity(), &finding.sentence(), run));
         }
         annotations
     }
 
-    fn account(&self, finding: &Finding<'a>) -> Option<Account<'_>> {
-        let (number, row) = finding.row?;
+    fn account(&self, finding: &'a Finding) -> Option<Account<'_>> {
+        let (number, row) = finding.row()?;
         Some(Account { number, row, run: self.run(finding), columns: self.columns })
     }
 
@@ -105,10 +107,10 @@ impl<'a> Ending<'a> {
         if self.findings.is_empty() {
             return String::new();
         }
-        let key = match (self.sweep.cases.rows.is_empty(), self.sweep.is_of_service) {
-            (false, _) => "  #  name  ",
-            (true, false) => "seeds",
-            (true, true) => " runs",
+        let key = match (self.sweep.findings.has_rows(), self.sweep.is_of_service) {
+            (true, _) => "  #  name  ",
+            (false, false) => "seeds",
+            (false, true) => " runs",
         };
         let mut lines = vec![format!("  {key}  result   finding")];
         lines.extend(self.findings.iter().take(shown).map(|finding| self.table_line(finding)));
@@ -117,19 +119,20 @@ impl<'a> Ending<'a> {
         lines.join("\n") + "\n\n"
     }
 
-    fn table_line(&self, finding: &Finding<'_>) -> String {
-        let key = match finding.row {
+    fn table_line(&self, finding: &Finding) -> String {
+        let key = match finding.row() {
             Some((number, row)) => format!("{number:5}  {:6}", row.name),
-            None if self.sweep.cases.rows.is_empty() => format!("{:>7}", grouped(finding.count)),
-            None => format!("{:13}", ""),
+            None if self.sweep.findings.has_rows() => format!("{:13}", ""),
+            None => format!("{:>7}", grouped(finding.count())),
         };
         let start = format!("{key}  {:7}  ", finding.result());
-        let title = finding.row.map(|(_, row)| row.title_within(PAGE_COLUMNS - start.len()));
-        self.clipped(&start, title.as_ref().unwrap_or(&finding.sentence), 1).trim_end().to_owned()
+        let title = finding.row().map(|(_, row)| row.title_within(PAGE_COLUMNS - start.len()));
+        let title = title.unwrap_or_else(|| finding.sentence());
+        self.clipped(&start, &title, 1).trim_end().to_owned()
     }
 
     /// A paragraph of at most `lines` lines on the example of a finding that is not a row.
-    fn cause(&self, finding: &Finding<'_>, lines: usize) -> String {
+    fn cause(&self, finding: &Finding, lines: usize) -> String {
         let mut text = format!("What happened in {}:\n", self.example_name(finding));
         let free = |text: &str| lines.saturating_sub(height(text) + 1);
         for fact in self.facts(finding) {
@@ -143,21 +146,21 @@ impl<'a> Ending<'a> {
         if text.lines().count() > 1 { text + "\n" } else { String::new() }
     }
 
-    fn example_name(&self, finding: &Finding<'_>) -> String {
-        match finding.row {
+    fn example_name(&self, finding: &Finding) -> String {
+        match finding.row() {
             Some((number, _)) => format!("finding {number}"),
             None if self.sweep.is_of_service => "one such run".to_owned(),
-            None => format!("seed {}", finding.example),
+            None => format!("seed {}", finding.example()),
         }
     }
 
     /// What the table does not say about a finding, and the steps of its run do not show.
-    fn facts(&self, finding: &Finding<'_>) -> Vec<String> {
+    fn facts(&self, finding: &Finding) -> Vec<String> {
         let mut facts = Vec::new();
         let seed = self.seed(finding);
-        let sentence = seed.map_or(&finding.sentence, |seed| &seed.sentence);
-        if !self.table_line(finding).ends_with(sentence) {
-            facts.push(("result", sentence.clone(), SENTENCE_LINES));
+        let sentence = seed.map_or_else(|| finding.sentence(), |seed| seed.sentence.clone());
+        if !self.table_line(finding).ends_with(&sentence) {
+            facts.push(("result", sentence, SENTENCE_LINES));
         }
         if self.run(finding).is_none() {
             facts.extend(seed.map(|seed| ("options", seed.variation.clone(), 2)));
@@ -174,7 +177,8 @@ impl<'a> Ending<'a> {
     /// Without a finding, the whole coverage is already on the screen. The last line has that of a
     /// service.
     fn coverage(&self) -> String {
-        let sentence = self.sweep.tried.clone().or_else(|| self.sweep.effects.describe_total());
+        let coverage = &self.sweep.coverage;
+        let sentence = coverage.tried.clone().or_else(|| coverage.effects.describe_total());
         let sentence = sentence.filter(|_| !self.findings.is_empty() && !self.sweep.is_of_service);
         sentence.map(|it| self.clipped("", &it, 1) + "\n").unwrap_or_default()
     }
@@ -191,7 +195,7 @@ impl<'a> Ending<'a> {
                 rows.push(("keep", command("keep", run)));
             }
         }
-        if self.findings.iter().any(|it| it.row.is_some() && it.validity == Validity::Unknown) {
+        if self.findings.iter().any(|it| it.row().is_some() && it.validity() == Validity::Unknown) {
             rows.extend(accept.map(|advice| ("if harmless", advice.to_owned())));
         }
         let replay = first.and_then(|first| self.replay(first)).unwrap_or_default();
@@ -200,8 +204,8 @@ impl<'a> Ending<'a> {
 
     /// The steps of the other failed tests, or how to get the runs that are not stored.
     fn other_examples(&self) -> String {
-        let describe = |finding: &Finding<'_>| match self.run(finding) {
-            Some(_) if finding.row.is_some() => None,
+        let describe = |finding: &Finding| match self.run(finding) {
+            Some(_) if finding.row().is_some() => None,
             Some(run) if run.directory.join(files::WITHOUT_FAULTS).exists() => {
                 Some(self.cause(finding, LINES))
             }
@@ -211,28 +215,33 @@ impl<'a> Ending<'a> {
     }
 
     /// The first failures that have different examples.
-    fn examples(&self) -> impl Iterator<Item = &Finding<'a>> {
+    fn examples(&self) -> impl Iterator<Item = &Finding> {
         let mut seen = BTreeSet::new();
-        let failures = self.findings.iter().filter(|it| it.validity == Validity::Invalid);
-        failures.filter(move |it| seen.insert(it.example)).take(MAX_STORED)
+        let failures = self.findings.iter().filter(|it| it.validity() == Validity::Invalid);
+        failures.copied().filter(move |it| seen.insert(self.example(it))).take(MAX_STORED)
     }
 
     /// A paragraph with the command that stores a finding's example, if that is still needed.
-    fn replay(&self, finding: &Finding<'_>) -> Option<String> {
-        let FailedSeed { command, .. } = self.seed(finding)?;
+    fn replay(&self, finding: &Finding) -> Option<String> {
+        let NotableSeed { command, .. } = self.seed(finding)?;
         let name = self.example_name(finding);
         (self.run(finding).is_none() && !command.is_empty())
             .then(|| format!("To replay and store {name}:\n  {}\n\n", escape(command)))
     }
 
-    fn seed(&self, finding: &Finding<'_>) -> Option<&FailedSeed> {
-        findings::details(self.sweep).find(|it| it.seed == finding.example)
+    fn seed(&self, finding: &Finding) -> Option<&NotableSeed> {
+        self.sweep.seeds.get(&self.example(finding))
     }
 
     /// The run of a finding's example. A row may also link to that of a later seed.
-    fn run(&self, finding: &Finding<'_>) -> Option<&Report> {
-        let name = finding.run?;
-        self.stored.iter().find(|run| run.directory.ends_with(name) && run.seed == finding.example)
+    fn run(&self, finding: &Finding) -> Option<&Report> {
+        let name = self.sweep.findings.illustration(finding).run()?;
+        let seed = self.example(finding);
+        self.stored.iter().find(|run| run.directory.ends_with(name) && run.seed == seed)
+    }
+
+    fn example(&self, finding: &Finding) -> u64 {
+        self.sweep.findings.illustration(finding).example()
     }
 
     /// Untrusted text after a label, in at most `lines` lines.

@@ -165,7 +165,7 @@ struct Selection {
     rows: BTreeMap<(CaseVerdict, String), u64>,
     failures: BTreeMap<String, Rank>,
     /// The only seed of a sweep is stored even without a doubt.
-    others: BTreeMap<Option<Doubt>, Rank>,
+    others: BTreeMap<Option<(Doubt, String)>, Rank>,
 }
 
 /// The order of examples in the report.
@@ -192,7 +192,8 @@ impl Selection {
         }
         let rank = Rank { is_about_success: false, operations, seed };
         let Some(failure) = &result.failure else {
-            keep_least(&mut self.others, Doubt::of(result), rank);
+            let identity = Doubt::of(result).map(|doubt| doubt.identity(result));
+            keep_least(&mut self.others, identity, rank);
             if self.others.len() > MAX_STORED {
                 self.others.pop_last();
             }

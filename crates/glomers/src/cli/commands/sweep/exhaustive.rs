@@ -37,7 +37,7 @@ pub(super) fn run(
     })?;
     drop(progress);
     let mut summary = Summary::of_orders(plan, &orders);
-    format.print_prose(&summary.details)?;
+    summary.print_details(format)?;
     if executor.check().is_ok() {
         for (index, (.., replay)) in orders.failures.iter().enumerate() {
             summary.store_order(index, format, || settings.record(replay.checked()))?;
@@ -45,7 +45,7 @@ pub(super) fn run(
     } else if !orders.are_all {
         output::note("The sweep was interrupted; the remaining orders were not tried.");
     }
-    summary.publish(format)?;
+    summary.publish(summary.write_page(None), format)?;
     executor.check()?;
-    Ok(ExitStatus::of(summary.validity))
+    Ok(ExitStatus::of(summary.validity()))
 }

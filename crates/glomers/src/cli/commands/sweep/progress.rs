@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use glomers_protocol::text::escape;
 use glomers_workbench::executor::Executor;
-use glomers_workbench::internal::{CaseRow, CaseTable, Roster};
+use glomers_workbench::internal::CaseRow;
 use glomers_workbench::search::sweep::SeedResult;
 
 use super::budget::Budget;
@@ -85,8 +85,9 @@ impl Progress {
             Counter::Seeds(_) => format!("seed {}: {}", result.seed, result.sentence),
             Counter::Faults { announced, findings, .. } => {
                 announced.push(result.clone());
-                *findings = rows(announced).len() as u64;
-                let effect = rows(slice::from_ref(result)).into_iter().find(CaseRow::has_effect);
+                *findings = CaseRow::of(announced).len() as u64;
+                let rows = CaseRow::of(slice::from_ref(result));
+                let effect = rows.into_iter().find(CaseRow::has_effect);
                 let headline = effect.map_or_else(|| result.sentence.clone(), |row| row.headline());
                 format!("Finding: {headline}")
             }
@@ -115,8 +116,4 @@ impl Progress {
             output::note(line);
         }
     }
-}
-
-fn rows(results: &[SeedResult]) -> Vec<CaseRow> {
-    CaseTable::new(&Roster::default(), results).rows
 }

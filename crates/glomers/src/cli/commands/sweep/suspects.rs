@@ -4,22 +4,16 @@ use glomers_check::Value;
 use glomers_protocol::text::{count, escape};
 use glomers_workbench::internal::UnfinishedSeed;
 
-use crate::text::shell;
-
 const MAX_LISTED: usize = 3;
 
 /// The suspects of one seed.
 pub(super) struct Suspects<'a> {
-    of: &'a UnfinishedSeed,
-    command: Option<String>,
+    pub(super) of: &'a UnfinishedSeed,
+    /// The command line that judges them, if this version can run the seed.
+    pub(super) command: Option<String>,
 }
 
-impl<'a> Suspects<'a> {
-    /// `argv` is the sweep's command line, if this version can run its seeds.
-    pub(super) fn new(of: &'a UnfinishedSeed, argv: Option<&[String]>) -> Self {
-        Self { of, command: argv.map(|it| shell::command_line(&shell::with_seeds(it, of.seed))) }
-    }
-
+impl Suspects<'_> {
     /// A paragraph. Text from programs is escaped.
     pub(super) fn describe(&self) -> String {
         let UnfinishedSeed { seed, suspects, .. } = self.of;

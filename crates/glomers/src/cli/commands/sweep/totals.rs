@@ -2,22 +2,17 @@
 
 use glomers_check::Validity;
 use glomers_protocol::text::{count, grouped};
-use glomers_workbench::internal::PlanCoverage;
-use glomers_workbench::search::sweep::Report;
+use glomers_workbench::search::sweep::{Finding, Findings, Report};
 use glomers_workbench::verdict::headline;
 
-use crate::report::findings::Finding;
-
-/// Whether a sweep has tried a planned fault of a service. Any other one counts its seeds.
-pub(super) fn counts_faults(coverage: &PlanCoverage<'_>) -> bool {
-    let (tried, _) = coverage.counts();
-    !coverage.has_episodes() && tried > 0
-}
-
-/// `Analysis invalid! 1 bug; stopped after 3 of 69 faults`. `None` unless it [`counts_faults`].
-pub(super) fn verdict(report: &Report, findings: &[Finding<'_>]) -> Option<String> {
-    let coverage = report.plan_coverage().filter(counts_faults)?;
+/// `Analysis invalid! 1 bug; stopped after 3 of 69 faults`. `None` unless the sweep has tried a
+/// planned fault of a service.
+pub(super) fn verdict(report: &Report, findings: &Findings) -> Option<String> {
+    let coverage = report.plan_coverage()?;
     let (tried, planned) = coverage.counts();
+    if coverage.has_episodes() || tried == 0 {
+        return None;
+    }
 
     let tally = report.tally();
     let found = describe(findings);
@@ -39,15 +34,15 @@ pub(super) fn verdict(report: &Report, findings: &[Finding<'_>]) -> Option<Strin
 }
 
 /// `2 bugs, 1 finding to review`. Empty if no finding counts.
-fn describe(findings: &[Finding<'_>]) -> String {
+fn describe(findings: &Findings) -> String {
     let mut bugs = 0;
     let mut to_review = 0;
     let mut undecided_runs = 0;
-    for finding in findings {
-        match (finding.validity, finding.row) {
+    for finding in findings.ranked() {
+        match (finding.validity(), finding) {
             (Validity::Invalid, _) => bugs += 1,
-            (Validity::Unknown, Some(_)) => to_review += 1,
-            (Validity::Unknown, None) => undecided_runs += finding.count,
+            (Validity::Unknown, Finding::Row { .. }) => to_review += 1,
+            (Validity::Unknown, _) => undecided_runs += finding.count(),
             (Validity::Valid, _) => {}
         }
     }

@@ -18,10 +18,10 @@ fn wrong(result: CaseResult) -> CaseResult {
 
 /// The seeds of each row. Accepting a row must remove that row, and leave the names of the others.
 fn grouped(results: &[SeedResult]) -> Vec<Vec<u64>> {
-    let rows = of(results);
+    let rows = CaseRow::of(results);
     for row in &rows {
         let acceptance = Acceptance(row.entries.clone());
-        let left = of(&Vec::from_iter(results.iter().map(|it| acceptance.filter(it))));
+        let left = CaseRow::of(&Vec::from_iter(results.iter().map(|it| acceptance.filter(it))));
         let others = rows.iter().map(|it| &it.name).filter(|name| **name != row.name);
         assert!(left.iter().map(|it| &it.name).eq(others), "{row:?} leaves {left:?}");
     }
@@ -36,8 +36,9 @@ fn an_effect_is_one_row_across_cases_and_messages() {
         vec![wrong(half_done("pay", "got 90", &["credit", "credit"]))],
     ]);
     assert_eq!(grouped(&results), [[2, 0, 1]]);
-    assert_eq!(of(&results)[0].name, of(&results[..1])[0].name);
-    insta::assert_snapshot!(describe(&of(&results)).replace(&of(&results)[0].name, "NAME"), @r"
+    let row = &CaseRow::of(&results)[0];
+    assert_eq!(row.name, CaseRow::of(&results[..1])[0].name);
+    insta::assert_snapshot!(row.paragraph(1).replace(&row.name, "NAME"), @r"
     Finding 1 (NAME) is a bug: POST /transfer is half done
       committed  debit
       missing    credit (2 times)
@@ -58,7 +59,7 @@ fn a_seed_whose_data_is_right_does_not_join_an_effect() {
     let data = Some(DataCheck { is_compared: true, ..DataCheck::default() });
     let trial = Some(TrialResult { data, ..TrialResult::default() });
     results[1].service = Some(ServiceResult { trial, ..ServiceResult::default() });
-    assert_eq!(Vec::from_iter(of(&results).into_iter().map(|row| row.seeds)), [[0], [1]]);
+    assert_eq!(Vec::from_iter(CaseRow::of(&results).into_iter().map(|row| row.seeds)), [[0], [1]]);
 }
 
 #[test]
@@ -108,7 +109,7 @@ fn accepting_a_row_leaves_the_other_problems_of_its_seed() {
         Problem { kinds: vec!["node-exited".into()], sentence: "An exit.".into(), server: exit },
         Problem { kinds: Vec::new(), sentence: "A limit.".into(), server: None },
     ];
-    let entries = Vec::from_iter(of(&results).into_iter().flat_map(|row| row.entries));
+    let entries = Vec::from_iter(CaseRow::of(&results).into_iter().flat_map(|row| row.entries));
     for (accepted, verdict, sentence) in [
         (0..1, Verdict::Invalid, "An exit."),
         (1..2, Verdict::Invalid, "The test failed in pay: got 2"),
@@ -123,8 +124,8 @@ fn accepting_a_row_leaves_the_other_problems_of_its_seed() {
 fn a_long_message_shows_its_difference() {
     let (lines, words) = ("same: 1\n".repeat(50), "same: 1, ".repeat(99));
     for message in [format!("mismatch\n{lines}+ charges: 2\n{lines}"), words + "charges: 2"] {
-        let rows = of(&seeds([vec![failure("pay", &message)]]));
-        let text = describe(&rows);
+        let rows = CaseRow::of(&seeds([vec![failure("pay", &message)]]));
+        let text = rows[0].paragraph(1);
         assert!(text.contains("charges: 2") && text.len() < message.len(), "{text}");
         assert!(rows[0].title_within(56).chars().count() <= 56);
     }
@@ -136,7 +137,7 @@ fn the_first_line_of_a_message_says_why_its_case_has_failed() {
         ("a_test.go:7:\nno rows\nTest: A", "a_test.go:7: no rows"),
         ("KeyError\nDuring handling of the above exception, another:\nFailed: 2", "Failed: 2"),
     ] {
-        let facts = of(&seeds([vec![failure("pay", message)]]))[0].facts();
+        let facts = CaseRow::of(&seeds([vec![failure("pay", message)]]))[0].facts();
         assert!(facts.contains(&("message", expected.to_owned())), "{facts:?}");
     }
 }
@@ -145,6 +146,6 @@ fn the_first_line_of_a_message_says_why_its_case_has_failed() {
 fn accepting_a_case_hides_no_exit_in_a_result_without_problems() {
     let cases = vec![failure("pay", "got 90")];
     let seed = SeedResult { cases, ..result(0, 1, Some("node-exited")) };
-    let acceptance = Acceptance(of(std::slice::from_ref(&seed))[0].entries.clone());
+    let acceptance = Acceptance(CaseRow::of(std::slice::from_ref(&seed))[0].entries.clone());
     assert_eq!(acceptance.filter(&seed).validity, Verdict::Invalid);
 }

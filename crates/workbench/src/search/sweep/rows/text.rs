@@ -24,15 +24,6 @@ const CONTEXT_CHARS: usize = 136;
 const CHAINED: [&str; 2] =
     ["During handling of the above exception", "The above exception was the"];
 
-/// A paragraph for each row of the cases. Text from programs is escaped.
-pub(in crate::search::sweep) fn describe(rows: &[CaseRow]) -> String {
-    let mut text = String::new();
-    for (number, row) in (1..).zip(rows).filter(|(_, row)| !row.is_of_server()) {
-        let _ = writeln!(text, "{}\n{}", row.heading(number), row.details());
-    }
-    text
-}
-
 impl CaseRow {
     /// Its effect, or else its message, in one line of any length.
     pub fn headline(&self) -> String {
@@ -127,12 +118,12 @@ impl CaseRow {
         (!is_plain && !is_proven).then_some(&self.reason)
     }
 
-    /// Its facts and its hint as indented lines. Text from programs is escaped.
-    pub fn details(&self) -> String {
+    /// Its heading, and its facts and its hint as indented lines. Text from programs is escaped.
+    pub fn paragraph(&self, number: usize) -> String {
         let mut lines = self.facts();
         lines.extend(self.hint.clone().map(|hint| ("hint", hint)));
         let width = lines.iter().map(|(label, _)| label.len()).max().unwrap_or(0);
-        let mut text = String::new();
+        let mut text = self.heading(number) + "\n";
         for (label, line) in lines {
             let _ = writeln!(text, "  {label:width$}  {}", escape(&line));
         }
@@ -150,7 +141,7 @@ impl CaseRow {
     }
 
     /// Its map in the results.
-    pub(in crate::search::sweep) fn to_value(&self) -> Value {
+    pub fn to_value(&self) -> Value {
         let strings = |texts: &[String]| Value::Vector(texts.iter().map(Value::string).collect());
         let cause = self.cause.as_ref().map(|cause| match cause {
             Cause::Request(name) => ("request", Value::string(name)),
