@@ -10,7 +10,6 @@ use serde::Serialize;
 
 use crate::executor::{Executor, Task};
 use crate::incoming::SentBody;
-use crate::node_core::CoreOptions;
 use crate::origin::RequestOrigin;
 use crate::outputs::Outputs;
 use crate::replies::Replies;
@@ -183,8 +182,7 @@ impl Identity {
 }
 
 impl Node {
-    pub(crate) fn new(options: CoreOptions) -> Self {
-        let CoreOptions { random, storage } = options;
+    pub(crate) fn new(random: Random, storage: Storage) -> Self {
         let shared = Shared {
             identity: OnceCell::new(),
             now: Cell::new(Time::ZERO),

@@ -134,7 +134,7 @@ impl NodeCore {
         let start: Start = Box::new(|node| start(node).into_routes());
         let server = std::any::type_name::<S>();
         Self::of(
-            Node::new(options),
+            Node::new(options.random, options.storage),
             Phase::AwaitingInit { start, server, held: HeldMessages::default() },
         )
     }
@@ -149,7 +149,7 @@ impl NodeCore {
         node_ids: Vec<NodeId>,
         start: impl FnOnce(Node) -> Router<S>,
     ) -> Self {
-        let node = Node::new(options);
+        let node = Node::new(options.random, options.storage);
         identify(&node, Identity::new(id, node_ids));
         let routes = start(node.clone()).into_routes();
         Self::of(node, Phase::Running(routes))
@@ -162,7 +162,7 @@ impl NodeCore {
         id: NodeId,
         on_unexpected: impl FnMut(&str, &RawValue) + 'static,
     ) -> Self {
-        let node = Node::new(options);
+        let node = Node::new(options.random, options.storage);
         identify(&node, Identity::new(id, Vec::new()));
         Self::of(node, Phase::Client(Box::new(on_unexpected)))
     }

@@ -155,7 +155,7 @@ fn replays_and_scripts_of_faults_are_read() {
     let replay: Replay = text.parse().unwrap();
     assert_eq!(replay.plan().operations.as_ref().map(Vec::len), Some(8));
     let start = |_| Router::new(Forgetful).on(Forgetful::add).on(Forgetful::read);
-    Simulation::replay(&text).run(start).assert_invalid("is lost");
+    Simulation::replay(&text).run(start).assert_invalid("lost");
 
     for run in ["broadcast/20261223T094845.604Z", "txn-list-append/20261223T092820.186Z"] {
         let script = fs::read_to_string(kept(&format!("stores/4ed5946/{run}/faults.txt"))).unwrap();

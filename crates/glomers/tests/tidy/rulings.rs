@@ -31,8 +31,8 @@ fn only_the_judge_excuses_a_failure() {
     let (mut inside, mut outside) = (0, Vec::new());
     for path in sources(&folder) {
         let name = path.strip_prefix(&folder).expect("it is below its folder").to_string_lossy();
-        // The replays of earlier versions keep the rules of those.
-        if name.ends_with("released.rs") || name.ends_with("tests.rs") {
+        // A stored history without cases has no rulings, so its checker makes them.
+        if name.ends_with("without_cases.rs") || name.ends_with("tests.rs") {
             continue;
         }
         let text = fs::read_to_string(&path).expect("a source is readable");

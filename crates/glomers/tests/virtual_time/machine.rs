@@ -1,12 +1,10 @@
-//! The machine that a node sees: its date, its environment and its CPU limit, and replays from
-//! before that machine was corrected.
+//! The machine that a node sees: its date, its environment and its CPU limit.
 
 use std::fs;
 use std::os::unix::net::UnixDatagram;
 use std::time::UNIX_EPOCH;
 
-use glomers_workbench::plan::Date;
-use glomers_workbench::plan::Plan;
+use glomers_workbench::plan::{Date, Plan};
 use serde_json::Value;
 
 use crate::support::requirements::is_installed;

@@ -91,7 +91,7 @@ fn bare_words_set_the_corresponding_options() {
         ("challenges 1", "challenge 1"),
         ("stores list", "store list"),
         ("new 3c python", "new 3c --language python"),
-        ("new JS 3c", "new --language JS 3c"),
+        ("new JavaScript 3c", "new --language JavaScript 3c"),
         ("new gossip 3c", "new gossip -c 3c"),
         ("new python", "new python"),
         ("init --language go gossip", "init --language go gossip"),
