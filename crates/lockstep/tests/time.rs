@@ -17,7 +17,7 @@ fn sleeps_are_exact() {
     within_limit(|| {
         let sleeps = run(&behavior("sleeps"));
         assert_eq!(sleeps.stdout, SLEEPS);
-        assert_eq!(sleeps.end_ns, 7_001_500_000);
+        assert_eq!(sleeps.end_ns, 7_001_500_001);
         assert_eq!(sleeps.counters.wakeups, 3);
     });
 }

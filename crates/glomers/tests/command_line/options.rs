@@ -277,7 +277,7 @@ commands! {
 #[test]
 fn the_options_of_servers_have_an_effect() {
     let sandbox = Sandbox::new();
-    sandbox.write("other/echo/20260101T000000.000Z/run.json", "{}");
+    sandbox.write("other/echo/20260101T000000.000Z/run.json", r#"{"plan":{"workload":"echo"}}"#);
     let copied = sandbox.path().join("glomers");
     if fs::hard_link(workbench_program(), &copied).is_err() {
         copy(workbench_program(), &copied);
