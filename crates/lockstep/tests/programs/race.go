@@ -14,7 +14,7 @@ import (
 func main() {
 	start := time.Now()
 	time.Sleep(5 * time.Second)
-	fmt.Println("slept", time.Since(start))
+	fmt.Println("slept", time.Since(start).Round(time.Millisecond))
 
 	var mutex sync.Mutex
 	var group sync.WaitGroup

@@ -3,10 +3,10 @@ import asyncio, os, queue, random, select, sys, threading, time
 
 start = time.monotonic()
 time.sleep(5)
-print("slept", time.monotonic() - start)
+print("slept", round(time.monotonic() - start, 3))
 threading.Event().wait(2.5)
 select.select([], [], [], 1.25)
-print("waited", time.monotonic() - start)
+print("waited", round(time.monotonic() - start, 3))
 
 order, lock, items = [], threading.Lock(), queue.Queue()
 

@@ -16,5 +16,6 @@ func main() {
 	for i := 0; i < 1000; i++ {
 		syscall.Nanosleep(&syscall.Timespec{Nsec: 20000}, nil)
 	}
-	fmt.Println(slept.Sub(begun), time.Since(slept))
+	// Each read of the clock adds a nanosecond.
+	fmt.Println(slept.Sub(begun).Round(100*time.Microsecond), time.Since(slept).Round(time.Microsecond))
 }
