@@ -10,38 +10,46 @@ use crate::support::{Sandbox, compile, eventually, has_virtual_time, send};
 
 const COMPOSE: &str = "services:\n  db:\n    image: postgres\n    ports: ['5433:5432']\n    \
     environment:\n      POSTGRES_PASSWORD: ${PASSWORD}\n";
-const SUITE: &str = "import os, psycopg2\n\
-    def test_signup():\n    \
-    db = psycopg2.connect(os.environ['DATABASE_URL'])\n    \
-    db.cursor().execute('insert into users values (1)')\n    \
-    db.commit()\n";
+const ADDRESS: &str = "'host=localhost port=5433 user=postgres'";
+const CREATE: &str = "create table if not exists users (id int); ";
+
+/// A case that inserts a user, with an expression for its address and a statement before that.
+fn suite(address: &str, statement: &str) -> String {
+    format!(
+        "import os, psycopg2\n\
+         def test_signup():\n    \
+         db = psycopg2.connect({address})\n    \
+         db.cursor().execute('{statement}insert into users values (1)')\n    \
+         db.commit()\n"
+    )
+}
 
 fn cluster_file(sandbox: &Sandbox) -> String {
     fs::read_to_string(sandbox.path().join("cluster.toml")).expect("it is written")
 }
 
-/// Its tests need a user, a database and a schema that its Compose file does not create.
 fn project_in_python(suite: &str) -> Option<Sandbox> {
     let is_ready =
         is_installed("initdb", "--version") && is_installed("python3", "-cimport pytest, psycopg2");
     let sandbox = (is_ready && has_virtual_time()).then(Sandbox::new)?;
     sandbox.write("docker-compose.yml", COMPOSE);
-    sandbox.write(
-        ".env",
-        "PASSWORD=plum4711\nDATABASE_URL=postgres://shop:${PASSWORD}@localhost:5433/shop_test",
-    );
-    sandbox.write("migrations/1_users.up.sql", "create table users (id int primary key);");
-    sandbox.write("migrations/1_users.down.sql", "drop table users;");
     sandbox.write("requirements.txt", "pytest");
     sandbox.write("tests/test_users.py", suite);
-    sandbox.write("Makefile", "test:\n\tset -a; . ./.env; pytest --cov -q");
     Some(sandbox)
 }
 
 #[test]
 #[ignore = "needs PostgreSQL and pytest"]
 fn what_the_database_misses_is_added_and_only_useful_tests_are_selected() {
-    let Some(sandbox) = project_in_python(SUITE) else { return };
+    let suite = suite("os.environ['DATABASE_URL']", "");
+    let Some(sandbox) = project_in_python(&suite) else { return };
+    sandbox.write(
+        ".env",
+        "PASSWORD=plum4711\nDATABASE_URL=postgres://shop:${PASSWORD}@localhost:5433/shop_test",
+    );
+    sandbox.write("migrations/1_users.up.sql", "create table users (id int primary key);");
+    sandbox.write("migrations/1_users.down.sql", "drop table users;");
+    sandbox.write("Makefile", "test:\n\tset -a; . ./.env; pytest --cov -q");
     sandbox.write("tests/test_math.py", "def test_sum(): pass");
     sandbox.write("tests/test_wrong.py", "def test_sum(): assert False");
 
@@ -77,7 +85,10 @@ fn what_the_database_misses_is_added_and_only_useful_tests_are_selected() {
 #[test]
 #[ignore = "needs PostgreSQL and pytest"]
 fn a_suite_that_rolls_back_is_told_which_tests_to_choose() {
-    let Some(sandbox) = project_in_python(&SUITE.replace("commit", "rollback")) else { return };
+    let Some(sandbox) = project_in_python(&suite(ADDRESS, CREATE).replace("commit", "rollback"))
+    else {
+        return;
+    };
     sandbox.glomers("init").expect_code(0).expect_said(&["no case commits", "TransactionTestCase"]);
     let ended = sandbox.glomers("sweep --strategy points --seeds 0..1");
     ended.expect_said(&["shows none of the test's writes", "TransactionTestCase"]);
@@ -86,7 +97,7 @@ fn a_suite_that_rolls_back_is_told_which_tests_to_choose() {
 #[test]
 #[ignore = "needs PostgreSQL and pytest"]
 fn a_failing_suite_leaves_the_file_and_reports_its_cause() {
-    let suite = SUITE.replace("os.environ['DATABASE_URL']", "'host=db.example'");
+    let suite = suite("'host=db.example'", CREATE);
     let Some(sandbox) = project_in_python(&suite) else { return };
     sandbox.glomers("init").expect_code(2).expect_said(&["looked up the name `db.example`"]);
     assert!(cluster_file(&sandbox).contains("tests/test_users.py"));
@@ -101,7 +112,7 @@ fn the_address_that_the_tests_use_is_made_to_work() {
         ("", "env.PGHOST = \"localhost\""),
     ] {
         let address = format!("'{address} user=postgres'");
-        let suite = SUITE.replace("os.environ['DATABASE_URL']", &address);
+        let suite = suite(&address, CREATE);
         let Some(sandbox) = project_in_python(&suite) else { return };
         sandbox.glomers("init").expect_code(0);
         assert!(cluster_file(&sandbox).contains(expected), "{}", cluster_file(&sandbox));
@@ -112,7 +123,7 @@ fn the_address_that_the_tests_use_is_made_to_work() {
 #[ignore = "needs PostgreSQL and pytest"]
 fn a_suite_that_starts_containers_gets_advice_that_works() {
     const START: &str = "raise OSError('Cannot connect to the Docker daemon')";
-    let Some(sandbox) = project_in_python(SUITE) else { return };
+    let Some(sandbox) = project_in_python(&suite(ADDRESS, CREATE)) else { return };
     sandbox.write("requirements.txt", "pytest\ntestcontainers");
     sandbox.write("conftest.py", format!("def pytest_runtest_setup(): {START}"));
     sandbox.glomers("init").expect_code(2).expect_noted(&[
@@ -124,7 +135,11 @@ fn a_suite_that_starts_containers_gets_advice_that_works() {
     fs::remove_file(sandbox.path().join("cluster.toml")).expect("it is written");
     let helper = format!("import os\nif 'DATABASE_URL' not in os.environ: {START}");
     sandbox.write("conftest.py", &helper);
-    sandbox.write("tests/test_users.py", format!("# Uses testcontainers.\n{SUITE}"));
+    sandbox.write(".env", "DATABASE_URL=unused");
+    sandbox.write(
+        "tests/test_users.py",
+        format!("# Uses testcontainers.\n{}", suite(ADDRESS, CREATE)),
+    );
     sandbox.glomers("init").expect_code(0);
 }
 
