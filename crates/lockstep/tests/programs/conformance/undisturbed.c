@@ -71,5 +71,8 @@ CASE(an_ignored_trap_stays_ignored) {
     // The supervisor single-steps a thread that computes for this long.
     for (volatile long count = 0; count < 100000000; count++) {}
     raise(SIGTRAP);
-    SHOW(signal(SIGTRAP, SIG_DFL) == SIG_IGN);
+    // Only a trapped call restores the action after a step, and `sigaction` is not trapped.
+    char status[4096] = "";
+    SHOW(read(open("/proc/self/status", O_RDONLY), status, sizeof status - 1) > 0);
+    SHOW(strtoull(strstr(status, "SigIgn:") + 7, NULL, 16) >> (SIGTRAP - 1) & 1);
 }
