@@ -82,7 +82,7 @@ fn other_seeds_show_what_varies_in_a_message() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_look_at_one_seed_gives_no_number_a_new_meaning() {
     let Some(sandbox) = bank("apologizes", "deposit balance", API) else { return };
     let all = rows(sweep(&sandbox, 10, "--format json").expect_code(2));
@@ -108,7 +108,7 @@ fn an_accepted_bug_stops_no_sweep_and_fails_no_kept_test() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn an_effect_is_accepted_only_explicitly_and_can_be_kept() {
     let Some(sandbox) = bank("counts", "deposit", API) else { return };
     let store = "[host.store]\nstate = \"sh -c 'grep -sn . lines; true'\"";

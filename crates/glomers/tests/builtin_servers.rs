@@ -169,7 +169,7 @@ fn each_state_tells_a_harmless_retry_from_a_doubled_write() {
 }
 
 #[test]
-#[ignore = "needs PostgreSQL"]
+#[ignore = "full: needs PostgreSQL"]
 fn the_state_of_postgresql_prints_any_database_and_any_json() {
     const SCHEMA: &str = r#"
         create table docs as select '{"a": "\u0000"}'::json as body;
@@ -229,7 +229,7 @@ fn a_published_port_leads_every_host_to_its_server() {
 }
 
 #[test]
-#[ignore = "needs PostgreSQL"]
+#[ignore = "full: needs PostgreSQL"]
 fn a_failure_without_faults_has_the_error_of_the_database() {
     let Some(sandbox) = with_servers(&["initdb"]) else { return };
     let quiet = format!("\"sh -c '{PSQL} -c \\\"table users\\\" 2> /dev/null'\"");

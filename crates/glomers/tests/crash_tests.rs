@@ -16,7 +16,7 @@ fn finds(traits: &str, steps: &[&str]) {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_node_that_never_syncs_is_killed_and_keeps_its_files() {
     finds(
         "never-syncs adds-in-place",
@@ -25,13 +25,13 @@ fn a_node_that_never_syncs_is_killed_and_keeps_its_files() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn one_write_fails() {
     finds("ignores-write-errors", &["one write fails on db", "db is killed"]);
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn files_in_any_folder_of_a_host_are_tested() {
     let Some(sandbox) = project() else { return };
     for folder in ["/var/lib/journal-server", "/tmp/journal-server"] {
@@ -46,25 +46,25 @@ fn files_in_any_folder_of_a_host_are_tested() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn one_sync_fails_and_the_next_succeeds() {
     finds("leaves-holes", &["syncs fail on db", "db is killed"]);
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_recovery_is_interrupted() {
     finds("recovers-in-place", &["db is killed, and restarts", "final read, without value"]);
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_thread_stalls_before_a_kill() {
     finds("checkpoints-early", &["stalls before write(journal)", "db is killed"]);
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_correct_node_passes() {
     let Some(sandbox) = project() else { return };
     for (traits, is_crashed) in [
@@ -80,7 +80,7 @@ fn a_correct_node_passes() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_broken_or_late_recovery_does_not_turn_off_the_crash_tests() {
     let Some(sandbox) = project() else { return };
     for (traits, code) in [
@@ -110,7 +110,7 @@ fn a_crash_loop_tears_the_writes_of_one_node_dozens_of_times() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_plain_sweep_injects_each_promised_fault_and_lists_the_others() {
     let Some(sandbox) = project() else { return };
     describe(&sandbox, "", "", CLIENT);

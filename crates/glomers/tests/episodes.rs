@@ -20,13 +20,13 @@ fn finds(traits: &str, keys: &str, strategy: &str, faults: &[&str]) {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_rename_fails_in_a_command() {
     finds("ignores-rename-errors", COMPACT, "disk-errors", &["at rename", "fail change"]);
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_start_is_interrupted() {
     finds("recovers-in-place", "", "crashes", &["at write(journal)"]);
 }
@@ -56,7 +56,7 @@ fn the_work_of_a_timer_is_interrupted() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_busy_server_is_paused_until_its_timer_is_due() {
     finds("compacts-when-idle compacts-in-place ticks", "", "crashes", &["pause db"]);
 }
@@ -71,7 +71,7 @@ fn the_first_seed_finds_a_loss_or_a_crash_at_every_clean_stop() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_correct_server_survives_each_cell_and_its_excused_exits_are_listed() {
     let Some(sandbox) = project() else { return };
     describe(&sandbox, "compacts-at-stop compacts-when-idle", COMPACT, CLIENT);

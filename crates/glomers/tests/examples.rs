@@ -52,7 +52,7 @@ fn etcd_has_stale_reads_only_if_they_are_serializable() {
 }
 
 #[test]
-#[ignore = "needs Redis and Python"]
+#[ignore = "full: needs Redis and Python"]
 fn a_redis_failover_loses_writes_unless_the_client_waits_for_all_replicas() {
     let Some(redis) = Example::new("redis", "redis-server", "redis") else { return };
     redis.assert_valid("--profile safe --check-determinism");
@@ -60,7 +60,7 @@ fn a_redis_failover_loses_writes_unless_the_client_waits_for_all_replicas() {
 }
 
 #[test]
-#[ignore = "needs NATS and Python"]
+#[ignore = "full: needs NATS and Python"]
 fn a_power_failure_loses_jetstream_messages_unless_each_is_synced() {
     let Some(jetstream) = Example::new("jetstream", "nats-server", "nats") else { return };
     jetstream.assert_valid("--profile safe --check-determinism");
@@ -68,7 +68,7 @@ fn a_power_failure_loses_jetstream_messages_unless_each_is_synced() {
 }
 
 #[test]
-#[ignore = "needs PostgreSQL and Python"]
+#[ignore = "full: needs PostgreSQL and Python"]
 fn postgresql_has_write_skew_at_repeatable_read_but_not_at_serializable() {
     let Some(postgresql) = Example::new("postgresql", "postgres", "psycopg2") else { return };
     postgresql.assert_valid("--profile safe --check-determinism");
@@ -76,7 +76,7 @@ fn postgresql_has_write_skew_at_repeatable_read_but_not_at_serializable() {
 }
 
 #[test]
-#[ignore = "needs PostgreSQL and Python"]
+#[ignore = "full: needs PostgreSQL and Python"]
 fn a_power_failure_loses_only_asynchronous_postgresql_commits() {
     let Some(postgresql) = Example::new("postgresql", "postgres", "psycopg2") else { return };
     postgresql.assert_valid("--profile power-failure");

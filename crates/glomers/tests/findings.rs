@@ -243,7 +243,7 @@ fn diagnosis(sandbox: &Sandbox) -> (Vec<u8>, Finding, Option<EvidenceKind>) {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn the_cause_is_named_in_any_encoding_and_a_repaired_node_passes() {
     if !is_installed("python3", "--version") || !has_virtual_time() {
         return;

@@ -83,7 +83,7 @@ fn what_the_database_misses_is_added_and_only_useful_tests_are_selected() {
 }
 
 #[test]
-#[ignore = "needs PostgreSQL and pytest"]
+#[ignore = "full: needs PostgreSQL and pytest"]
 fn a_suite_that_rolls_back_is_told_which_tests_to_choose() {
     let Some(sandbox) = project_in_python(&suite(ADDRESS, CREATE).replace("commit", "rollback"))
     else {
@@ -104,7 +104,7 @@ fn a_failing_suite_leaves_the_file_and_reports_its_cause() {
 }
 
 #[test]
-#[ignore = "needs PostgreSQL and pytest"]
+#[ignore = "full: needs PostgreSQL and pytest"]
 fn the_address_that_the_tests_use_is_made_to_work() {
     for (address, expected) in [
         ("host=database", "[host.database]"),
@@ -120,7 +120,7 @@ fn the_address_that_the_tests_use_is_made_to_work() {
 }
 
 #[test]
-#[ignore = "needs PostgreSQL and pytest"]
+#[ignore = "full: needs PostgreSQL and pytest"]
 fn a_suite_that_starts_containers_gets_advice_that_works() {
     const START: &str = "raise OSError('Cannot connect to the Docker daemon')";
     let Some(sandbox) = project_in_python(&suite(ADDRESS, CREATE)) else { return };

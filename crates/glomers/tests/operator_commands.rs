@@ -72,7 +72,7 @@ fn a_script_runs_commands_and_their_failures_are_no_findings() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_kill_in_a_compaction_is_found_replayed_and_shrunk() {
     let Some(sandbox) = project() else { return };
     describe(&sandbox, "compacts-in-place", COMPACT, CLIENT);
@@ -83,7 +83,7 @@ fn a_kill_in_a_compaction_is_found_replayed_and_shrunk() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_sweep_of_a_test_plans_faults_in_commands() {
     let Some(sandbox) = project() else { return };
     describe(&sandbox, "compacts-in-place", COMPACT, TEST);
@@ -95,7 +95,7 @@ fn a_sweep_of_a_test_plans_faults_in_commands() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_correct_server_passes_and_a_command_that_never_succeeds_is_reported() {
     let Some(sandbox) = project() else { return };
     let keys = "operator.typo = \"sh -c 'echo no such flag; exit 2'\"\noperator.wait = 'sleep 60'";

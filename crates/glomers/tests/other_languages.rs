@@ -56,7 +56,7 @@ fn a_python_node_broadcasts_under_partitions() {
 
 /// Each option of a workload finds a mistake that the workload doesn't find without it.
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn workload_options_expose_additional_bugs() {
     if !is_installed("python3", "--version") {
         return;

@@ -115,7 +115,7 @@ fn a_suite_that_resets_its_store_does_not_overlap() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_service_must_recover_from_an_outage_that_its_test_does_not_survive() {
     let Some(sandbox) = shop("never-recovers", "") else { return };
     sweep(&sandbox, "--strategy outages")
@@ -141,7 +141,7 @@ fn a_crashing_host_backs_off_during_an_outage() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_finding_that_needs_a_power_failure_names_the_key_that_prevents_it() {
     let Some(sandbox) = shop("never-syncs", "") else { return };
     let said = ["an order is lost", "`volatile = true` in [host.store]"];
@@ -151,7 +151,7 @@ fn a_finding_that_needs_a_power_failure_names_the_key_that_prevents_it() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn the_test_runs_beside_itself() {
     let Some(sandbox) = shop("tickets", "") else { return };
     for options in ["--strategy overlap", "--strategy overlap --concurrency 3"] {
@@ -164,7 +164,7 @@ fn the_test_runs_beside_itself() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_bug_that_needs_a_fault_and_a_second_client_is_not_blamed_on_the_test() {
     // A kill would make the API forget the order too.
     let Some(sandbox) = shop_with_resets("remembers-one") else { return };
@@ -187,7 +187,7 @@ fn an_excused_seed_is_stored_and_shown() {
 
 /// Only the suites need the longest outages here.
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_correct_service_passes_whatever_its_test_tolerates() {
     for (traits, keys, seeds, said) in [
         ("suite", "", 50, "api 600 s, store 600 s"),

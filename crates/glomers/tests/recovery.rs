@@ -78,7 +78,7 @@ fn a_refusal_after_the_timeout_of_the_workload_is_still_a_reply() {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn a_restarted_server_must_become_ready_but_may_take_its_time() {
     let Some(sandbox) = project() else { return };
     let faults = "--nemesis kill --nemesis-interval 1 --time-limit 5";
@@ -93,7 +93,7 @@ fn a_restarted_server_must_become_ready_but_may_take_its_time() {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn a_cluster_that_hangs_at_every_restart_still_gets_crash_tests() {
     let Some(sandbox) = project() else { return };
     describe_with(&sandbox, "none", 1.0, "env.AFTER_RESTART = 'never-listens'");
@@ -102,7 +102,7 @@ fn a_cluster_that_hangs_at_every_restart_still_gets_crash_tests() {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn a_replica_that_the_probe_loses_does_not_make_the_others_indispensable() {
     let Some(sandbox) = project() else { return };
     describe_with(&sandbox, "none", 1.0, "env.WITHOUT_QUORUM = 'never-catches-up'");
@@ -114,7 +114,7 @@ fn a_replica_that_the_probe_loses_does_not_make_the_others_indispensable() {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn a_lost_replica_is_found_replayed_shrunk_and_kept() {
     const FINDING: &[&str] = &["no longer serve writes without db-"];
     let Some(sandbox) = project() else { return };
@@ -129,7 +129,7 @@ fn a_lost_replica_is_found_replayed_shrunk_and_kept() {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn a_member_that_refuses_its_clients_must_still_replicate() {
     let Some(sandbox) = project() else { return };
     let ended = sweep(&sandbox, "never-catches-up", "--seeds 0..4");
@@ -139,14 +139,14 @@ fn a_member_that_refuses_its_clients_must_still_replicate() {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn a_replica_may_take_a_minute_to_catch_up() {
     let Some(sandbox) = project() else { return };
     sweep(&sandbox, "catches-up-slowly", "--seeds 0..2").expect_code(0);
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn a_recovery_of_many_failovers_needs_review_unless_the_options_allow_it() {
     let Some(sandbox) = project() else { return };
     sweep(&sandbox, "stalls-all", "--seeds 0..2").expect_code(2).expect_said(&["needs review"]);
@@ -154,7 +154,7 @@ fn a_recovery_of_many_failovers_needs_review_unless_the_options_allow_it() {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn final_reads_do_not_excuse_a_cluster_that_refuses_all_writes() {
     let Some(sandbox) = project() else { return };
     describe_with(&sandbox, "none", 1.0, "env.AFTER_RESTART = 'read-only'");
@@ -165,7 +165,7 @@ fn final_reads_do_not_excuse_a_cluster_that_refuses_all_writes() {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn a_host_may_fail_to_start_until_its_lease_has_expired() {
     let Some(sandbox) = project() else { return };
     describe_with(&sandbox, "awaits-lease", 1.0, "restart = true");
@@ -176,7 +176,7 @@ fn a_host_may_fail_to_start_until_its_lease_has_expired() {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn an_upgrade_must_keep_only_the_redundancy_that_a_fresh_cluster_has_with_its_values() {
     let Some(sandbox) = project() else { return };
     let sweep = format!("sweep {LOAD} --rate 6 --strategy recovery -x -j 1 --seeds 0..4");
@@ -189,7 +189,7 @@ fn an_upgrade_must_keep_only_the_redundancy_that_a_fresh_cluster_has_with_its_va
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn final_reads_after_episodes_get_the_longer_wait_too() {
     let Some(sandbox) = project() else { return };
     let ended = sweep(&sandbox, "reads-stale", "--seeds 0..2");

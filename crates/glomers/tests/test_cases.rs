@@ -89,7 +89,7 @@ fn an_accepted_error_hides_no_other_answer() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn late_work_is_no_bug_but_lost_work_is() {
     let Some(sandbox) = bank("", "letter", MAILER) else { return };
     sweep(&sandbox, 2, "").expect_code(0).expect_said(&["no letter"]);

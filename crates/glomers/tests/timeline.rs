@@ -143,7 +143,7 @@ fn wireshark_reassembles_an_export_without_complaints() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_sweep_shows_each_failure_with_its_seeds_and_their_commands() {
     let Some(sandbox) = till() else { return };
     let ended = sandbox.glomers("sweep till.toml -j 2 --seeds 0..24 --format json");

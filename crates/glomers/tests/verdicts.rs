@@ -51,7 +51,7 @@ fn assert_agreement(sandbox: &Sandbox, run: &Ended) {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn check_and_replay_agree_with_random_runs() {
     let Some(sandbox) = project("") else { return };
     sandbox.write("set_server.c", include_str!("nodes/set_server.c"));

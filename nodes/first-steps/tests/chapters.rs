@@ -220,7 +220,7 @@ fn chapter_6a() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn chapters_6b_and_6c() {
     let shorter = |models| txn(2, models).rate_hz(100.0).time_limit(5 * SECOND);
     let cut =

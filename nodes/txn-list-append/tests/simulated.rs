@@ -45,7 +45,7 @@ fn ok_count(outcome: &Outcome) -> f64 {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn transactions_are_strictly_serializable_under_partitions() {
     check_under(&["partition"], |cluster| cluster);
 }

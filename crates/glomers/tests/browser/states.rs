@@ -28,7 +28,7 @@ const SHOWN: &str = "[document.querySelector('h1 .badge').textContent, \
     performance.getEntriesByName('drawn').length > 0, document.querySelector('main').textContent]";
 
 #[test]
-#[ignore = "needs Chromium, Node.js and Python"]
+#[ignore = "full: needs Chromium, Node.js and Python"]
 fn a_run_has_a_page_however_it_ended() {
     if !has_browser() || ran_in_own_process() {
         return;

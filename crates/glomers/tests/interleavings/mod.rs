@@ -22,14 +22,14 @@ fn concurrent_retries_survive_the_kills_of_a_correct_counter() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn the_plan_pauses_a_worker_between_the_check_of_its_lease_and_its_write() {
     let Some(sandbox) = build("lease") else { return };
     sweep_workers(&sandbox, "").expect_code(1).expect_said(&["paid 2 times", "paused"]);
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn workers_whose_writes_are_fenced_survive_each_pause() {
     let Some(sandbox) = build("lease") else { return };
     sweep_workers(&sandbox, "Fenced").expect_code(0);

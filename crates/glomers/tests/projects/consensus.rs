@@ -64,7 +64,7 @@ fn failure(sandbox: &Sandbox) -> String {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn the_python_solution_passes_7b_and_recovers_from_kills() {
     let Some(sandbox) = project() else { return };
     challenge(&sandbox, "7b").expect_code(0).expect_said(&["Next is 7c"]);
@@ -111,7 +111,7 @@ fn a_node_that_refuses_requests_or_uses_a_service_does_not_pass() {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn a_store_that_confuses_keys_does_not_pass_7a() {
     let Some(sandbox) = project() else { return };
     let cas_creates = "    if request['type'] == 'cas':\n        \
@@ -126,7 +126,7 @@ fn a_store_that_confuses_keys_does_not_pass_7a() {
 
 /// The first run of 7b has no latency, so it accepts both mistakes.
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn raft_needs_random_timeouts_and_indefinite_errors_for_7b() {
     for (right, wrong, kind) in [
         ("random.uniform(1, 2)", "1", "stats"),
@@ -143,7 +143,7 @@ fn raft_needs_random_timeouts_and_indefinite_errors_for_7b() {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn raft_without_storage_does_not_pass_7c() {
     let Some(sandbox) = project() else { return };
     rewrite(&sandbox, |text| {
@@ -155,7 +155,7 @@ fn raft_without_storage_does_not_pass_7c() {
 
 /// Only the sweep discards data that was not synced.
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn raft_that_never_syncs_fails_the_sweep_of_7c() {
     let Some(sandbox) = project() else { return };
     let library = sandbox.path().join("python-7a/node.py");

@@ -189,7 +189,7 @@ fn in_go() {
 }
 
 #[test]
-#[ignore = "needs Java"]
+#[ignore = "full: needs Java"]
 fn in_java() {
     if can_try("javac", "--version") {
         let build = "javac -d build LinKv.java Node.java Json.java";
@@ -209,7 +209,7 @@ fn in_real_time() {
 
 /// The node forgets its count, and contradicts what it reported before the kill.
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn a_conflict_across_a_restart_is_explained_shrunk_and_kept() {
     if !can_try("python3", "--version") {
         return;

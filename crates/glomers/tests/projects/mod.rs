@@ -127,7 +127,7 @@ fn in_python() {
 
 /// From the first failure to the fix, as a user types it.
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn a_failed_run_becomes_a_test_of_the_project() {
     if !can_try("python3", "--version") {
         return;
@@ -213,7 +213,7 @@ fn assert_missing_handler_is_named(sandbox: &Sandbox, echo: &Path) {
 }
 
 #[test]
-#[ignore = "needs Node.js"]
+#[ignore = "full: needs Node.js"]
 fn in_javascript() {
     if can_try("node", "--version") {
         let sandbox = Sandbox::new();
@@ -225,7 +225,7 @@ fn in_javascript() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "full: needs Go"]
 fn in_go() {
     if !can_try("go", "version") {
         return;
@@ -246,7 +246,7 @@ fn in_go() {
 }
 
 #[test]
-#[ignore = "needs Java"]
+#[ignore = "full: needs Java"]
 fn in_java() {
     if !can_try("javac", "--version") {
         return;
@@ -272,7 +272,7 @@ fn in_java() {
 
 /// A separate test, because each run starts the JVM several times.
 #[test]
-#[ignore = "needs Java"]
+#[ignore = "full: needs Java"]
 fn in_java_unsolved() {
     if can_try("javac", "--version") {
         assert_unsolved_project_works(&Sandbox::new(), "java", "Broadcast.java", JAVA);

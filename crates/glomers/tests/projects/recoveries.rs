@@ -12,7 +12,7 @@ fn stored(sandbox: &Sandbox) -> Value {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_correct_cluster_survives_several_episodes_per_boot_which_replay_exactly() {
     let Some(sandbox) = has_virtual_time().then(Sandbox::new) else { return };
     let sweep = format!("sweep lin-kv {} --strategy recovery --seed 0", program("lin-kv"));
@@ -74,19 +74,19 @@ fn find(right: &str, wrong: &str, said: &str) -> Option<Sandbox> {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn a_catch_up_that_is_acknowledged_too_early_is_found() {
     find("raft = Raft()", BACKGROUND, "is killed with the leader");
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn a_lease_that_outlasts_a_pause_is_found() {
     find("raft = Raft()", TICKS, "is paused and cut off");
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn a_failure_shrinks_to_one_episode() {
     let right = "self.log[index:] = entries";
     let wrong = format!("{right} if len(entries) < 8 else __import__('os')._exit(3)");

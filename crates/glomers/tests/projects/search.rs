@@ -26,7 +26,7 @@ fn a_bundled_node_passes_a_search_that_has_stalls() {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn a_mistake_that_passes_the_official_test_fails_the_challenge() {
     if !can_try("python3", "--version") {
         return;
@@ -57,7 +57,7 @@ fn the_last_line_names_the_tested_condition_instead_of_the_stage() {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn a_failure_after_a_change_of_leader_shows_the_election() {
     if !can_try("python3", "--version") {
         return;
@@ -70,7 +70,7 @@ fn a_failure_after_a_change_of_leader_shows_the_election() {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "full: needs Python"]
 fn a_write_that_is_retried_after_a_timeout_fails_with_late_replies() {
     let Some(sandbox) = can_try("python3", "--version").then(Sandbox::new) else { return };
     let retries = "not in (PRECONDITION_FAILED, 0)";
@@ -81,7 +81,7 @@ fn a_write_that_is_retried_after_a_timeout_fails_with_late_replies() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "full: needs Go"]
 fn an_unlocked_read_of_a_map_is_reported_with_the_lines_of_the_read_and_the_write() {
     let Some(sandbox) = can_try("go", "version").then(Sandbox::new) else { return };
     let read = "\t\tfor message := range known {";
@@ -105,7 +105,7 @@ fn an_unlocked_read_of_a_map_is_reported_with_the_lines_of_the_read_and_the_writ
 
 /// The sites in generated code differ with the JVM, so this allows more seeds than a challenge has.
 #[test]
-#[ignore = "needs Java"]
+#[ignore = "full: needs Java"]
 fn stalls_reach_the_gap_between_contains_key_and_put() {
     let Some(sandbox) = can_try("javac", "--version").then(Sandbox::new) else { return };
     let right = "synchronized (this) {\n            List<Object> log = logs.computeIfAbsent(";
@@ -200,7 +200,7 @@ fn a_node_gets_stalls_even_if_its_second_thread_rarely_runs() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_node_that_polls_gets_only_a_part_of_the_search_and_is_told_so() {
     let Some(sandbox) = waiting_node() else { return };
     let challenge = |mode| sandbox.glomers(format!("challenge 3a ./node --virtual -- {mode}"));

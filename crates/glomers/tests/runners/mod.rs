@@ -235,7 +235,7 @@ fn jest() {
 }
 
 #[test]
-#[ignore = "needs Redis and Jest"]
+#[ignore = "full: needs Redis and Jest"]
 fn no_run_of_jest_transforms_a_file_again() {
     let manifest = r#"{ "jest": { "transform": { "bank": "./transform.js" } } }"#;
     let Some(sandbox) = node_project(manifest, "bank.test.js", SUITE_IN_JAVASCRIPT) else { return };
@@ -394,7 +394,7 @@ fn minitest() {
 }
 
 #[test]
-#[ignore = "needs Redis and Django"]
+#[ignore = "full: needs Redis and Django"]
 fn a_call_of_the_client_of_django_can_be_half_done() {
     let Some(sandbox) = django_project() else { return };
     sandbox.glomers("init").expect_code(0);
@@ -403,7 +403,7 @@ fn a_call_of_the_client_of_django_can_be_half_done() {
 }
 
 #[test]
-#[ignore = "needs Redis, pytest, Flask and Starlette"]
+#[ignore = "full: needs Redis, pytest, Flask and Starlette"]
 fn a_call_of_the_clients_of_flask_and_starlette_can_be_half_done() {
     let files = [
         ("pytest.ini", ""),
@@ -421,7 +421,7 @@ fn a_call_of_the_clients_of_flask_and_starlette_can_be_half_done() {
 }
 
 #[test]
-#[ignore = "needs Redis, pytest and Starlette"]
+#[ignore = "full: needs Redis, pytest and Starlette"]
 fn a_mark_has_the_request_and_the_status_that_a_client_on_a_socket_would_see() {
     let files = [
         ("pytest.ini", ""),
@@ -437,7 +437,7 @@ fn a_mark_has_the_request_and_the_status_that_a_client_on_a_socket_would_see() {
 }
 
 #[test]
-#[ignore = "needs Redis and Ruby"]
+#[ignore = "full: needs Redis and Ruby"]
 fn the_mark_of_the_guide_makes_a_call_of_rack_an_operation() {
     const SUITE: &str = "APP = GlomersMark.new(->(_) { add('first') && add('second') && [200] })\n\
         class RackTest < Minitest::Test\n\

@@ -12,7 +12,7 @@ fn build(sandbox: &Sandbox, bug: &str, optimization: &str) {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_plain_sweep_finds_a_race_whose_kept_test_survives_a_rebuild() {
     if !has_virtual_time() {
         return;

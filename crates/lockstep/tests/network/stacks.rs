@@ -94,7 +94,7 @@ fn rust_has_lines_up_to_its_executor() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "full: needs Go"]
 fn go_has_lines_of_inlined_calls_also_without_dwarf_and_directories() {
     if !is_installed("go", "version") {
         return;

@@ -98,7 +98,7 @@ fn an_operation_is_executed_or_rejected_with_the_valid_forms() {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn every_generated_operation_can_be_replayed() {
     let settings = [
         ("broadcast", "message-values", "objects"),

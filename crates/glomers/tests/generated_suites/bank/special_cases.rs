@@ -59,7 +59,7 @@ fn assert_is_valid_and_complete(sweep: &Sweep) -> Result<(), CommandError> {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_leak_that_needs_several_faults_is_found_and_replays() -> Result<(), CommandError> {
     let Some(project) = new_project() else { return Ok(()) };
     project.configure(&cluster_file("Leak", RESETS_AND_KILLS, Format::Tap, &independent_cases(3)));
@@ -152,7 +152,7 @@ fn a_route_gets_its_faults_in_each_case_that_calls_it() -> Result<(), CommandErr
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_resumed_sweep_has_the_results_of_a_whole_one() -> Result<(), CommandError> {
     let Some(project) = new_project() else { return Ok(()) };
     let cases = "Deposit=deposit Deposit=again Deposit=third";

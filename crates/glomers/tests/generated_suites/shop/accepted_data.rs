@@ -28,7 +28,7 @@ fn has(row: &Row, table: &str) -> bool {
 }
 
 #[test]
-#[ignore = "takes long"]
+#[ignore = "full: takes long"]
 fn a_harmless_count_neither_hides_a_defect_nor_outlasts_its_fix() -> Result<(), CommandError> {
     let Some(project) = Program::compile("shop").as_ref().map(Project::new) else { return Ok(()) };
     let first = sweep(&project, Design::ClientRetry)?;
