@@ -104,6 +104,7 @@ impl Store {
     /// # Errors
     ///
     /// As [`open`](Self::open).
+    #[cfg_attr(not(unix), expect(dead_code, reason = "only Unix has the server"))]
     pub(crate) fn open_around(path: &Path) -> io::Result<Store> {
         let store = Self::open(path)?;
         if !is_run(&store.root) {
@@ -151,6 +152,7 @@ impl Store {
     /// # Errors
     ///
     /// As [`resolve`](Self::resolve).
+    #[cfg_attr(not(unix), expect(dead_code, reason = "only Unix has the server"))]
     pub(crate) fn run(&self, relative: &str) -> Result<RunPath, Refusal> {
         self.run_at(&self.resolve(relative)?).ok_or(Refusal::Missing)
     }

@@ -20,8 +20,6 @@ impl Bar {
     }
 
     pub(crate) fn show(&self, _position: u64, _message: impl Into<String>) {}
-
-    pub(crate) fn advance(&self) {}
 }
 
 pub(crate) struct SignOfLife;

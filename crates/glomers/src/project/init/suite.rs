@@ -189,7 +189,9 @@ impl Suite {
             Unit::Module => {
                 path.starts_with(&module) || module.starts_with(path.with_extension(""))
             }
-            Unit::Package => path.parent().is_some_and(|it| it != "" && start.ends_with(it)),
+            Unit::Package => {
+                path.parent().is_some_and(|it| it != Path::new("") && start.ends_with(it))
+            }
             _ => wildcard.as_ref().is_some_and(|it| it.is_match(path)),
         };
         let is_part =
