@@ -153,7 +153,7 @@ pub(crate) fn start_in_lockstep(
         launch.surroundings.clone();
     // A host's own variables may select another interpreter.
     let interpreter = env::var_os("PATH")
-        .filter(|_| variables.is_empty())
+        .filter(|_| crate::HAS_SUPERVISOR && variables.is_empty())
         .and_then(|search| interpreter_behind_shim(&path, &search));
     let defaults = match interpreter {
         Some(interpreter) => Program::new(interpreter).argument(&path),

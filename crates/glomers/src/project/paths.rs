@@ -64,6 +64,11 @@ pub(super) fn children(folder: &Path) -> Vec<PathBuf> {
 /// The project's own files below a folder, in alphabetical order: those that are not hidden,
 /// ignored by Git, or part of a dependency. Links to folders are not followed.
 pub(super) fn own_files(folder: &Path) -> Vec<PathBuf> {
+    // A web page has neither Git nor dependencies, and the matcher would enlarge its download.
+    if cfg!(target_family = "wasm") {
+        let below = |path: PathBuf| if path.is_dir() { own_files(&path) } else { vec![path] };
+        return children(folder).into_iter().flat_map(below).collect();
+    }
     let is_in_repository = repository(folder).join(".git").exists();
     let mut walk = WalkBuilder::new(folder);
     walk.parents(is_in_repository).require_git(is_in_repository).git_global(false).ignore(false);
