@@ -11,9 +11,9 @@ use std::path::{Path, PathBuf};
 
 use glomers_workbench::internal::Accepted;
 use glomers_world::internal::used_files::{self, Use};
-use ignore::WalkBuilder;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use walkdir::WalkDir;
 
 use crate::platform::system;
 
@@ -98,8 +98,7 @@ impl ProjectFiles {
     pub(super) fn declare(&mut self, path: &Path) -> String {
         let path = system::canonical(path).unwrap_or_else(|_| path.to_owned());
         let mut hash = self.keyed.clone();
-        let mut walk = WalkBuilder::new(&path);
-        for entry in walk.standard_filters(false).sort_by_file_name(Ord::cmp).build().flatten() {
+        for entry in WalkDir::new(&path).sort_by_file_name().into_iter().flatten() {
             let name = entry.path().strip_prefix(&path).unwrap_or(entry.path());
             if let Some(content) = self.hash_content(entry.path()) {
                 hash.update([name.as_os_str().as_encoded_bytes(), b"\0"].concat());
