@@ -4,7 +4,7 @@ const { createInterface } = require("node:readline");
 const fs = require("node:fs");
 
 // Each read advances the clock slightly, and Node.js itself reads it more often than a page does.
-const now = () => Math.round(Number(process.hrtime.bigint() - 1000000000000n) / 1e5);
+const now = () => Math.round(Number(process.hrtime.bigint() - 1000000000000n) / 1e6);
 const seen = [];
 const saw = (what) => () => seen.push([what, now()]);
 let id;
