@@ -164,10 +164,11 @@ fn a_failure_of_an_earlier_revision_that_does_not_recur_is_unknown() {
     replay("store/latest --bin ./node").expect_code(2).expect_said(&["earlier version"]);
     sandbox.glomers("check other/latest").expect_code(2);
 
-    for (path, status) in [("old.txt", 2), ("regressions/old.txt", 0)] {
+    // Without a stored run, nothing says that the recording failed.
+    for path in ["old.txt", "regressions/old.txt"] {
         sandbox.write(path, format!("plan {plan}\nat 0s client 0 echo \"a\"\n"));
         replay(&format!("{path} --bin ./broken")).expect_code(1);
-        replay(&format!("{path} --bin ./node")).expect_code(status);
+        replay(&format!("{path} --bin ./node")).expect_code(0).expect_noted(&["may differ"]);
     }
 }
 

@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 
 use glomers_check::Validity;
 use glomers_protocol::text::{escape, escape_lines, list};
-use glomers_workbench::regressions::FOLDER;
 use glomers_workbench::run::replay::Replay;
 use glomers_workbench::run::{CheckedPlan, Ending};
 
@@ -54,11 +53,8 @@ impl<'a> Original<'a> {
         let changes = project.as_ref().map(|it| it.changes(&relocation)).unwrap_or_default();
         let is_real_time = run.as_ref().is_some_and(|run| run.clock == RunClock::Real);
         let reason = reason_to_differ(replay, program).filter(|_| !is_real_time);
-        let has_failed = match run {
-            Some(_) => is_invalid(directory),
-            // Only a failed run gets a replay file. A regression test must pass after its fix.
-            None => !directory.ends_with(FOLDER),
-        };
+        // A replay file alone does not say how its run ended.
+        let has_failed = run.is_some() && is_invalid(directory);
         let is_outdated_failure = has_failed && replay.is_outdated() && !is_real_time;
         Self { directory, run, project, relocation, changes, reason, is_outdated_failure }
     }
