@@ -2,8 +2,8 @@
 //! that depend on the same sources. `src/course/new/source.rs` reads the value: `registry`,
 //! `URL?rev=COMMIT`, `URL?tag=NAME`, or empty if unknown. `GLOMERS_SOURCE` overrides it.
 //!
-//! It also collects the pages of the book for `src/course/book.rs` and the files of the playground
-//! for `src/report/serve/site.rs`, so that an installed program has them.
+//! It also collects the pages of the book for `src/course/book.rs`, so that an installed program
+//! has them.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -17,31 +17,6 @@ fn main() {
     println!("cargo::rustc-env=GLOMERS_SOURCE={source}");
     collect_book(&package.join("../../docs/src"));
     collect_redirects(&package.join("../../docs/book.toml"));
-    collect_playground();
-}
-
-/// Writes the files of the playground as a Rust expression: a list of names and bytes.
-/// `GLOMERS_PLAYGROUND` names their directory; most programs are built without them.
-fn collect_playground() {
-    println!("cargo::rerun-if-env-changed=GLOMERS_PLAYGROUND");
-    let mut files = String::from("&[");
-    if let Some(directory) =
-        env::var_os("GLOMERS_PLAYGROUND").filter(|directory| !directory.is_empty())
-    {
-        println!("cargo::rerun-if-changed={}", Path::new(&directory).display());
-        let entries = fs::read_dir(&directory)
-            .expect("GLOMERS_PLAYGROUND names the directory of the playground");
-        for entry in entries.flatten() {
-            let path = entry.path().canonicalize().expect("the file was there a moment ago");
-            files.push_str(&format!(
-                "({:?}, include_bytes!({path:?})),",
-                entry.file_name().to_string_lossy()
-            ));
-        }
-    }
-    files.push(']');
-    let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets it"));
-    fs::write(out.join("playground.rs"), files).expect("cargo's own directory is writable");
 }
 
 /// Writes the pages as a Rust expression: a list of names and texts. A package from the registry

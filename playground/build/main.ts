@@ -125,7 +125,7 @@ const loader = await bundle("src/loader/loader.ts", {
   define: { SCRIPT: JSON.stringify(script) },
 });
 const style = put("page.css", await bundle("src/page/style.css", {}));
-const icon = put("icon.svg", readFileSync(join(here, "../crates/glomers/assets/icon.svg")));
+const icon = put("icon.svg", readFileSync(join(here, "../crates/report/assets/icon.svg")));
 page("index.html", {
   // The policy lets this script run, and what it unpacks.
   "'loader'": `'${integrityOf(loader)}'`,

@@ -1,5 +1,5 @@
 //! A drawing and its SVG output, with only the shapes that the reports need. All text is escaped.
-//! [`raster`](super::raster) renders it as a PNG.
+//! [`raster`](crate::raster) renders it as a PNG.
 //!
 //! Colors are semantic ([`Ink`]). Each shape in the file has its light color as an attribute, and a
 //! class through which a browser in dark mode overrides that color.

@@ -41,7 +41,7 @@ mod utf16;
 mod whole;
 
 use std::fmt;
-use std::io::{BufRead, Cursor, Read};
+use std::io::{BufRead, BufReader, Cursor, Read};
 
 use self::awdit::Awdit;
 use self::edn::EdnReader;
@@ -370,4 +370,13 @@ fn excerpt(line: &str) -> String {
         Some((end, _)) => format!("{}…", &line[..end]),
         None => line.to_owned(),
     }
+}
+
+/// A reader of any source.
+pub type AnyReader = Reader<BufReader<Box<dyn Read>>>;
+
+/// [`Iterator::next`], compiled in this crate, which is optimized even if the caller is not.
+#[inline(never)]
+pub fn read_next(reader: &mut AnyReader) -> Option<Result<Operation, HistoryError>> {
+    reader.next()
 }

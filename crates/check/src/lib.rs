@@ -40,8 +40,8 @@
 
 pub mod edn;
 pub mod formats;
-pub mod internal;
 pub mod linear;
+pub mod recognition;
 pub mod registry;
 
 mod anomaly;
@@ -97,12 +97,14 @@ pub use history::{History, Pairing};
 pub use interrupt::Interrupt;
 pub use kafka::Kafka;
 pub use long_fork::LongFork;
+pub use missing::ZeroValue;
 pub use name::Name;
 pub use operation::{Operation, OperationKind, Process, REFUSALS};
 pub use pn_counter::PnCounter;
 pub use quantile::{at_quantile, nearest_rank};
 pub use run_options::RunOptions;
 pub use set_full::SetFull;
+pub use sort::CompactSort;
 pub use stats::{Stats, is_meant_to_succeed};
 pub use unique_ids::UniqueIds;
 pub use unordered_queue::{TotalQueue, UnorderedQueue};

@@ -2,7 +2,7 @@
 
 use chacha20::ChaCha8Rng;
 use chacha20::rand_core::{Rng, SeedableRng};
-use glomers_check::internal::Recognition;
+use glomers_check::recognition::Recognition;
 use glomers_check::registry::{self, CheckOptions, Entry, Keys};
 use glomers_check::{History, Operation, Process, Validity, Value, Verdict, check};
 

@@ -20,9 +20,11 @@ use std::path::Path;
 
 use clap::FromArgMatches;
 use clap::error::{ContextKind, ContextValue};
+use glomers_platform::{clock, shell, signals, system};
 use glomers_protocol::text;
-use glomers_workbench::executor::ExecuteError;
-use glomers_world::internal::folders::declare_results;
+use glomers_search::executor::ExecuteError;
+use glomers_store::{Store, retention};
+use glomers_world::folders::declare_results;
 use jiff::Timestamp;
 
 use self::args::Sources;
@@ -34,14 +36,12 @@ pub use self::error::{CliError, ConfigError};
 pub use self::exit::ExitStatus;
 use self::terminal::bar::SignOfLife;
 use self::terminal::output;
-use crate::platform::{clock, signals, system};
-use crate::store::{Store, retention};
-use crate::text::{docker, shell};
+use crate::text::docker;
 
 /// Runs the command line of this process, prints its output, and returns the exit status.
 pub fn main() -> ExitStatus {
     #[cfg(target_os = "linux")]
-    crate::execution::launcher::run_if_requested();
+    glomers_launcher::run_if_requested();
     #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
     crate::project::build::steps::run_if_requested();
     run().unwrap_or_else(|error| error.report())

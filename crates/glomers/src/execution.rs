@@ -6,7 +6,7 @@
 //! - `seeds` records the runs of a sweep, and `shard` finds this process's part of one;
 //! - `diff`, `determinism` and `node_replay` compare runs; `snapshot` copies the files of one;
 //! - `call_logs` compares the system calls of two runs; `stack_replay` reads the stacks of one;
-//! - `bundled` hosts the bundled nodes, and `launcher` real servers;
+//! - `bundled` hosts the bundled nodes;
 //! - `leftovers` finds files that outlive a run, and `certificates` errors that its date causes.
 
 #[cfg_attr(not(feature = "nodes"), path = "execution/no_bundled.rs")]
@@ -17,8 +17,6 @@ pub(crate) mod determinism;
 pub(crate) mod diff;
 pub mod history;
 mod independent;
-#[cfg(target_os = "linux")]
-pub(crate) mod launcher;
 mod leftovers;
 pub(crate) mod node_replay;
 pub mod publish;
@@ -36,30 +34,33 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use glomers_check::{Finding, Mode, RemarkKind, Validity, edn};
+use glomers_diagnosis::additions::add_source_lines;
 use glomers_node::Time;
-use glomers_workbench::executor::{Cancel, ExecuteError, Job};
-use glomers_workbench::internal::{
-    add_source_lines, explain_shrunk, judge_replay, project_root, run_experiment_with, secrets,
-};
-use glomers_workbench::run::{CheckedPlan, Ended, RunError, Runner};
-use glomers_workbench::verdict::{self, Conclusion, Warning, WarningKind};
-use glomers_world::internal::{CallLog, Secrets};
-use glomers_world::{ClockKind, Journal, World};
+use glomers_plan::project::project_root;
+use glomers_platform::{clock, signals, system};
+use glomers_report::page::one_file;
+use glomers_report::why::{self, Call};
+use glomers_run::cancel::Cancel;
+use glomers_run::servers::inspection::secrets;
+use glomers_run::{CheckedPlan, Ended, RunError, Runner};
+use glomers_search::executor::{ExecuteError, Job};
+use glomers_search::experiment::run_experiment_with;
+use glomers_search::judge::judge_replay;
+use glomers_store::project::Project;
+use glomers_store::run_directory::journal::Journal as ReadJournal;
+use glomers_store::run_directory::log::Log;
+use glomers_store::run_directory::manifest::{NodeProgram, RunFile};
+use glomers_store::run_directory::{RunDirectory, StoreError, facts, files, timeline};
+use glomers_store::summary::State;
+use glomers_verdict::conclusion::explain_shrunk;
+use glomers_verdict::{Conclusion, Warning, WarningKind};
+use glomers_world::{CallLog, ClockKind, Journal, Secrets, World};
 
 use self::history::HistoryFollower;
 use self::publish::PublishError;
 use self::recorder::Recorder;
 use self::status::{Progress, Status};
-use crate::platform::{clock, signals, system};
 use crate::project::source::Source;
-use crate::report::page::one_file;
-use crate::report::why::{self, Call};
-use crate::store::project::Project;
-use crate::store::run_directory::journal::Journal as ReadJournal;
-use crate::store::run_directory::log::Log;
-use crate::store::run_directory::manifest::{NodeProgram, RunFile};
-use crate::store::run_directory::{RunDirectory, StoreError, facts, files, timeline};
-use crate::store::summary::State;
 
 /// The most messages for which a run ends by showing its trail. With more, reading the journal
 /// takes seconds; `glomers why` does it on request.
@@ -191,7 +192,7 @@ impl Report {
     /// A metric of the results, by the path that `--expect` uses. `None` if the results don't
     /// have it.
     pub fn figure(&self, path: &str) -> Option<f64> {
-        verdict::figure(
+        glomers_verdict::figure(
             &path.parse().ok()?,
             &self.conclusion.results,
             &self.conclusion.perf.summary().ok,

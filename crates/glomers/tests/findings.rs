@@ -5,7 +5,7 @@
 mod encodings;
 
 use glomers_check::Finding;
-use glomers_workbench::diagnosis::{EvidenceKind, trail_of_finding};
+use glomers_diagnosis::{EvidenceKind, trail_of_finding};
 use glomers_workbench::simulation::records;
 use nix::sys::signal::Signal;
 

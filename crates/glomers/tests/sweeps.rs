@@ -84,7 +84,7 @@ fn stuck_sweep(sandbox: &Sandbox) -> &'static str {
 }
 
 fn stored_runs(sandbox: &Sandbox) -> usize {
-    glomers::store::Store::open(&sandbox.store()).expect("it exists").runs().len()
+    glomers_store::Store::open(&sandbox.store()).expect("it exists").runs().len()
 }
 
 #[test]

@@ -152,19 +152,32 @@
 //! # Modules, in reading order
 //!
 //! `program` and `machine` describe what to run, `process` is the caller's handle, and `outcome`
-//! and `error` hold the results. `net` has the types of a simulated network.
+//! and `error` hold the results. `net` has the types of a simulated network. Each other public
+//! module has the types of one optional feature of a process, such as [`stalls`] or [`frames`].
 //!
 //! `linux` is the supervisor, and lists its own modules. `hosted` replaces the supervisor on
 //! WebAssembly, where the host page runs the programs through imported functions (which are
 //! `unsafe`). `unsupported` covers all other systems.
 
+pub mod call_log;
+pub mod data_files;
 mod error;
-pub mod internal;
+pub mod exec_filter;
+pub mod folders;
+#[cfg(unix)]
+pub mod fork_lock;
+pub mod frames;
+pub mod host;
+pub mod losses;
 mod machine;
+pub mod neighbors;
 pub mod net;
 mod outcome;
+pub mod plain_path;
 mod process;
 mod program;
+pub mod stalls;
+pub mod used_files;
 
 #[cfg(supervisor)]
 mod linux;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::internal::folders::Folders;
+use crate::folders::Folders;
 
 /// A private machine for a program: the same in every run, and shared with no other program.
 ///

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use crate::error::{StartError, StepError};
 use crate::imp::{self, ExitStatus, Tree};
-use crate::internal::losses::Loss;
+use crate::losses::Loss;
 use crate::machine::SyncMode;
 use crate::outcome::{Counters, Notice, Output, StuckThread};
 use crate::program::Program;

@@ -6,11 +6,11 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
-use crate::internal::exec_filter::ExecFilter;
-use crate::internal::host::Features;
-use crate::internal::stalls::Stalling;
+use crate::exec_filter::ExecFilter;
+use crate::host::Features;
 use crate::machine::Machine;
 use crate::net::Network;
+use crate::stalls::Stalling;
 
 /// A program to run, with everything that determines its view of time and randomness.
 ///
@@ -300,7 +300,7 @@ impl Program {
         self
     }
 
-    /// Sets whether its calls are [logged](crate::internal::call_log). The run is the same, but
+    /// Sets whether its calls are [logged](crate::call_log). The run is the same, but
     /// slower.
     #[must_use]
     pub fn call_log(self, logs_calls: bool) -> Program {

@@ -6,7 +6,7 @@ pub use std::process::ExitStatus;
 use std::time::Duration;
 
 use crate::error::{StartError, StepError};
-use crate::internal::losses::Loss;
+use crate::losses::Loss;
 use crate::machine::SyncMode;
 use crate::net::{
     Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, ServedPorts, SocketEvent,

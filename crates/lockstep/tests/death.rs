@@ -3,7 +3,7 @@
 use std::process::{Command, Stdio};
 use std::{env, fs};
 
-use glomers_lockstep::internal::fork_lock::spawn;
+use glomers_lockstep::fork_lock::spawn;
 use glomers_lockstep::{Output, Process};
 
 use crate::support::{behavior, behaviors_with, within_limit};

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
-use glomers_lockstep::internal::folders::{Folders, SystemFolders};
+use glomers_lockstep::folders::{Folders, SystemFolders};
 use glomers_lockstep::{Machine, Notice, Output, Process, Program};
 use rustix::fs::{XattrFlags, getxattr, setxattr};
 use tempfile::TempDir;

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use glomers_lockstep::internal::stalls::{Point, Restriction, Search, Site, Stalling};
+use glomers_lockstep::stalls::{Point, Restriction, Search, Site, Stalling};
 use glomers_lockstep::{Output, Process, Program};
 
 use crate::support::{compile, is_installed, within_limit};

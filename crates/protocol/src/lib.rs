@@ -45,7 +45,6 @@ mod envelope;
 mod error;
 mod header;
 pub mod init;
-pub mod internal;
 mod json;
 mod json_text;
 pub mod members;
@@ -58,7 +57,7 @@ pub use body::{Body, BodyError, DecodeError, Request, decode_body, decode_text, 
 pub use disconnected::Disconnected;
 pub use envelope::{Envelope, EnvelopeError, write_envelope};
 pub use error::{ErrorCode, ErrorCodeInfo, RpcError};
-pub use header::{Header, HeaderError, RESERVED_KEYS};
+pub use header::{Header, HeaderError, RESERVED_KEYS, message_type};
 pub use json::Json;
 pub use msg_id::MsgId;
 pub use node_id::NodeId;

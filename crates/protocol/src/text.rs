@@ -163,6 +163,22 @@ pub fn grouped(number: u64) -> String {
     grouped
 }
 
+/// The word before a name at the start of a sentence. Nodes are numbered, as in `n0`, but a cluster
+/// file names its hosts. Other text may follow the name.
+///
+/// ```
+/// use glomers_protocol::text::node_or_host;
+///
+/// assert_eq!(["n0", "n12-client", "c3"].map(node_or_host), ["Node"; 3]);
+/// assert_eq!(["api", "db1", "nats0"].map(node_or_host), ["Host"; 3]);
+/// ```
+pub fn node_or_host(name: &str) -> &'static str {
+    match name.as_bytes() {
+        [b'n' | b'c', b'0'..=b'9', ..] => "Node",
+        _ => "Host",
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

@@ -34,21 +34,21 @@ use std::rc::Rc;
 
 use glomers_check::{Finding, Mode, RemarkKind, Validity};
 use glomers_node::{Node, Router, Time};
+use glomers_plan::Plan;
+use glomers_run::cluster::Hosting;
+use glomers_run::replay::Replay;
+use glomers_run::{CheckedPlan, PlanError, registry};
+use glomers_search::executor::{ExecuteError, Executor, Finished, Job};
+use glomers_search::judge::Policy;
+use glomers_search::regressions;
+use glomers_search::shrink::{self, Shrinker, Shrunk};
+use glomers_search::sweep::campaign::Campaign;
+use glomers_search::sweep::limits::Limits;
+use glomers_search::sweep::{Report, Results, Swarm};
 use glomers_world::Journal;
 use glomers_world::journal::{JournalReader, Record};
 
 pub use self::outcome::Outcome;
-use crate::executor::{ExecuteError, Executor, Finished, Job};
-use crate::plan::Plan;
-use crate::run::cluster::Hosting;
-use crate::run::replay::Replay;
-use crate::run::{CheckedPlan, PlanError, registry};
-use crate::search::judge::Policy;
-use crate::search::shrink::{self, Shrinker, Shrunk};
-use crate::search::sweep::campaign::Campaign;
-use crate::search::sweep::limits::Limits;
-use crate::search::sweep::{Report, Results, Swarm};
-use crate::{regressions, workloads};
 
 /// A test that has not run yet. Its defaults are those of `glomers test`, with seed 0.
 #[derive(Debug, Clone)]
@@ -286,7 +286,7 @@ impl Simulation {
     fn plan(&self) -> Result<CheckedPlan, PlanError> {
         let mut plan = self.plan.clone();
         // Report an unknown workload first, so that its options are not blamed.
-        workloads::of(&plan)?;
+        glomers_workloads::of(&plan)?;
         for (name, value) in &self.settings {
             plan.settings.set(registry::find_setting(name, &plan)?, value)?;
         }

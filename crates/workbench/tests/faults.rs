@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use glomers_check::{Operation, Process, Validity, Value};
 use glomers_node::{Node, NodeId, RawValue, Router, RpcError, Time, messages};
-use glomers_workbench::plan::{FaultScript, Plan, numbered_nodes};
-use glomers_workbench::run::{CheckedPlan, nemeses};
+use glomers_plan::{FaultScript, Plan, numbered_nodes};
+use glomers_run::{CheckedPlan, nemeses};
 use glomers_workbench::{Outcome, Simulation};
 use glomers_world::DropReason;
 use glomers_world::journal::{Entry, JournalReader};

@@ -5,5 +5,7 @@ mod faults;
 mod limits;
 mod links;
 mod model_limits;
+mod shrinking;
+mod sufficiency;
 mod trails;
 mod workloads;

@@ -4,11 +4,11 @@ use std::io;
 
 use glomers_check::{Mode, Validity};
 use glomers_node::Time;
-use glomers_workbench::executor::{Executor, Job};
-use glomers_workbench::plan::{Plan, numbered_nodes};
-use glomers_workbench::run::CheckedPlan;
-use glomers_workbench::run::cluster::Hosting;
-use glomers_workbench::verdict::Conclusion;
+use glomers_plan::{Plan, numbered_nodes};
+use glomers_run::CheckedPlan;
+use glomers_run::cluster::Hosting;
+use glomers_search::executor::{Executor, Job};
+use glomers_verdict::Conclusion;
 use glomers_world::{Deviation, ExitStatus, ModelLimit, StepOutcome, SteppedProgram};
 
 /// Reaches a limit in its first step, and exits unless it is killed for that.

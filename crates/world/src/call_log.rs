@@ -8,7 +8,7 @@ use std::io::{self, BufRead, BufReader, BufWriter, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use glomers_lockstep::internal::call_log::LoggedCall;
+use glomers_lockstep::call_log::LoggedCall;
 use glomers_node::{NodeId, Time};
 
 use crate::secrets::Secrets;

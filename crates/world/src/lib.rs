@@ -87,7 +87,7 @@ mod datagram;
 mod host;
 mod idle_meter;
 mod ids;
-pub mod internal;
+mod in_process;
 pub mod journal;
 mod lockstep;
 mod log_line;
@@ -117,14 +117,23 @@ mod violation;
 mod wake;
 mod world;
 
+pub use call_log::{CallLog, HostCall};
 pub use clock::ClockKind;
 pub use connection::{Connection, ConnectionEvent, ResetCause, Side};
 pub use datagram::{Datagram, DatagramEvent, DatagramStatistics};
-pub use glomers_lockstep::{HAS_SUPERVISOR, SyncMode, bind_worker_thread, share_counter_trap};
+pub use glomers_lockstep::call_log::LoggedCall;
+pub use glomers_lockstep::frames::{Frame, keep_shared_callers};
+pub use glomers_lockstep::host::Miss;
+pub use glomers_lockstep::{
+    HAS_SUPERVISOR, SyncMode, bind_worker_thread, data_files, exec_filter, folders, neighbors,
+    plain_path, share_counter_trap, stalls, used_files,
+};
 pub use ids::{HostIndex, HostRole};
+pub use in_process::{BAD_ARGUMENTS, InProcess};
 pub use journal::{Journal, JournalError};
+pub use lockstep::{Surroundings, has_virtual_time};
 pub use log_line::LogLine;
-pub use machine::{MachineModel, visible_directory};
+pub use machine::{MachineModel, temporary_files, visible_directory};
 pub use message_event::{MessageEnd, MessageEvent};
 pub use model_limit::{Deviation, ModelLimit};
 pub use network::{
@@ -133,18 +142,27 @@ pub use network::{
     NetworkStatistics, Packet, Partition, Reordering, Rule, RuleId, Scheduler, Slowness, Verdict,
     Waiting,
 };
-pub use node_files::{VirtualLog, open_node_log};
+pub use node_files::{LOSS_PREFIX, SanitizerReport, VirtualLog, open_node_log};
 pub use note::{Note, NoteKind};
 pub use options::{Limits, WorldOptions};
+pub use preparation::shim::behind_shim;
 pub use process::{LoneEvent, LoneProcess};
+pub use program::logged_error::positions::{frame_at, printed_frames};
+pub use program::logged_error::stack_trace::StackTrace;
+pub use program::memory_fault::is_memory_fault;
 pub use program::{
     ExitReport, ExitStatus, HostSpec, LoggedError, ProcessSpec, SpawnError, StepOutcome,
     SteppedProgram, node_seed,
 };
 pub use properties::{Properties, Property, PropertyViolation};
+pub use records::Payload;
+pub use secrets::Secrets;
+pub use stacks::{StackRecorder, Stacks};
 pub use stuck_thread::StuckThread;
 pub use traffic::{MessageStorm, Traffic};
-pub use transport::{MAX_TCP_NODES, TcpOptions, client_name, machine_of_client, node_address};
+pub use transport::{
+    MAX_TCP_NODES, PublishedPort, TcpOptions, client_name, machine_of_client, node_address,
+};
 pub use violation::{ProtocolViolation, ProtocolViolations, ViolationKind};
 #[cfg(unix)]
 pub use wake::WakeHandle;

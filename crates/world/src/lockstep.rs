@@ -6,12 +6,12 @@ use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 use std::{env, io, mem};
 
-use glomers_lockstep::internal::exec_filter::ExecFilter;
-use glomers_lockstep::internal::folders::{Checkout, Folders};
-use glomers_lockstep::internal::host::Features;
-use glomers_lockstep::internal::neighbors::Neighbors;
-use glomers_lockstep::internal::stalls::Stalling;
+use glomers_lockstep::exec_filter::ExecFilter;
+use glomers_lockstep::folders::{Checkout, Folders};
+use glomers_lockstep::host::Features;
+use glomers_lockstep::neighbors::Neighbors;
 use glomers_lockstep::net::Network;
+use glomers_lockstep::stalls::Stalling;
 use glomers_lockstep::{Activity, Impact, Notice, Output, Process, Program, StartError, StepError};
 use glomers_node::sans_io::{CrashLoss, Report};
 use glomers_node::{NodeId, Time};
@@ -439,4 +439,10 @@ impl SteppedProgram for Lockstep {
     fn last_error(&self) -> Vec<String> {
         self.log.last_error()
     }
+}
+
+/// Whether this system supports and permits virtual time. Starts a process, but does not run it.
+pub fn has_virtual_time() -> bool {
+    let error = Process::start(&Program::new("/bin/sh")).err();
+    !matches!(error, Some(StartError::Unsupported { .. } | StartError::Forbidden { .. }))
 }

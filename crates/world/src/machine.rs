@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use glomers_lockstep::internal::folders::Folders;
+use glomers_lockstep::folders::Folders;
 use glomers_lockstep::{Machine, Program};
 
 use crate::node_files::ASSERTION_FILE;

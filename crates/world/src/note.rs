@@ -4,8 +4,7 @@ use std::fmt;
 use std::net::SocketAddrV4;
 
 use glomers_node::NodeId;
-use glomers_protocol::internal::node_or_host;
-use glomers_protocol::text::{escape, excerpt, grouped};
+use glomers_protocol::text::{escape, excerpt, grouped, node_or_host};
 
 /// How much of a claimed name is kept, in characters.
 const NAME_CHARS: usize = 80;

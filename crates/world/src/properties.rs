@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use glomers_node::sans_io::{Agreements, Assertion, Comparison, Disagreement, KeyedValue};
 use glomers_node::{NodeId, Time};
-use glomers_protocol::internal::node_or_host;
-use glomers_protocol::text::{escape, excerpt};
+use glomers_protocol::text::{escape, excerpt, node_or_host};
 
 /// The maximum number of distinct messages that are tracked.
 const MAX_PROPERTIES: usize = 1_000;

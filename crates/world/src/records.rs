@@ -3,7 +3,7 @@
 
 use std::borrow::Cow;
 
-use glomers_lockstep::internal::frames::Frame;
+use glomers_lockstep::frames::Frame;
 use glomers_node::Time;
 use glomers_node::sans_io::{Agreements, KeyedValue, Report};
 use glomers_protocol::NodeId;

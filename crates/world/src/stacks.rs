@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::iter;
 use std::rc::Rc;
 
-use glomers_lockstep::internal::frames::Frame;
+use glomers_lockstep::frames::Frame;
 use serde::{Deserialize, Serialize};
 
 /// Once a limit is reached, further stacks are left out.

@@ -17,7 +17,7 @@ use std::fmt;
 use std::time::Duration;
 
 use glomers_node::{NodeId, Time};
-use glomers_protocol::internal::message_type;
+use glomers_protocol::message_type;
 use glomers_protocol::text::{excerpt, grouped, list};
 
 use self::copies::{CopyMeter, Excess};

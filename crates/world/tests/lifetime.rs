@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 use std::{fs, thread};
 
-use glomers_lockstep::internal::fork_lock;
+use glomers_lockstep::fork_lock;
 use glomers_node::NodeId;
 use glomers_world::Journal;
 

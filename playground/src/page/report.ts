@@ -7,7 +7,7 @@ import { alignLog, filterLog, showLog } from "./log-view.ts";
 import { showView } from "./outcome.ts";
 import type { Run } from "./run.ts";
 
-/** The messages of the frame; `crates/glomers/assets/page/frame.js` sends them. */
+/** The messages of the frame; `crates/report/assets/page/frame.js` sends them. */
 type FromFrame =
   | { kind: "moved"; time: number }
   | { kind: "ready"; start: number }

@@ -16,7 +16,7 @@ type Decoded = {
   messages: Record<"kind" | "src" | "dest" | "sent" | "end" | "fate", ArrayLike<number>> & { count: number };
 };
 
-const assets = (name: string) => import(new URL(`../../../crates/glomers/assets/page/${name}`, import.meta.url).href);
+const assets = (name: string) => import(new URL(`../../../crates/report/assets/page/${name}`, import.meta.url).href);
 const [{ decode, FIRST_REASON }, { unpack }] = await Promise.all([assets("data.js"), assets("packed.js")]);
 
 /** Listens to what the Worker sends the page. Returns a function that gets the journal of the latest run. */

@@ -4,9 +4,10 @@ use std::path::Path;
 use std::{env, fs};
 
 use glomers_check::Validity;
+use glomers_plan::Plan;
 use glomers_protocol::text::{escape, list};
-use glomers_workbench::internal::{ProbeError, variable_names};
-use glomers_workbench::plan::Plan;
+use glomers_run::servers::inspection::variable_names;
+use glomers_search::service::baseline::ProbeError;
 
 use super::error::CliError;
 use super::exit::ExitStatus;

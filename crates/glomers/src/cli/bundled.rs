@@ -4,10 +4,11 @@
 
 use std::path::{Path, PathBuf};
 
+use glomers_platform::system;
+use glomers_store::run_directory::manifest::NodeProgram;
+use glomers_workloads::challenges;
+
 use crate::cli::error::CliError;
-use crate::course::challenges;
-use crate::platform::system;
-use crate::store::run_directory::manifest::NodeProgram;
 
 /// The directory of the bundled nodes if they are not built in: `nodes` next to this program, or
 /// else the program's own directory.

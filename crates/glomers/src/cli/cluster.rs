@@ -5,26 +5,28 @@ use std::fs;
 use std::path::{Component, Path, PathBuf};
 use std::sync::atomic::Ordering;
 
+use glomers_plan::cluster_file::accepted::Accepted;
+use glomers_plan::cluster_file::definition::MIGRATE;
+use glomers_plan::document::Mistake;
+use glomers_plan::{ClusterFile, Plan};
+use glomers_platform::{shell, signals, system};
 use glomers_protocol::NodeId;
 use glomers_protocol::text::escape;
-use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::internal::{self, Accepted, MIGRATE, prepare_for};
-use glomers_workbench::plan::document::Mistake;
-use glomers_workbench::plan::{ClusterFile, Plan};
-use glomers_workbench::run::CheckedPlan;
-use glomers_workbench::run::cluster::LINK_FAULTS;
-use glomers_workbench::run::servers::{self, PrepareError};
+use glomers_run::CheckedPlan;
+use glomers_run::cluster::LINK_FAULTS;
+use glomers_run::servers::preparation::prepare_for;
+use glomers_run::servers::{self, PrepareError, inspection, preparation};
+use glomers_search::executor::ExecuteError;
+use glomers_store::run_directory::manifest::NodeProgram;
 use glomers_world::ProcessSpec;
-use glomers_world::internal::exec_filter::ExecFilter;
+use glomers_world::exec_filter::ExecFilter;
 
 use super::error::CliError;
 use super::terminal::output;
 use crate::execution::{TestError, virtual_run};
-use crate::platform::{signals, system};
 use crate::project::expansion::{Expansion, expand};
 use crate::project::{self, git};
-use crate::store::run_directory::manifest::NodeProgram;
-use crate::text::{docker, shell};
+use crate::text::docker;
 
 /// The random faults that choose nodes, besides [`LINK_FAULTS`].
 pub(super) const NODE_FAULTS: [&str; 7] =
@@ -87,7 +89,7 @@ pub(super) fn of_text(
 /// The variables of the env files whose values the project's repository does not have.
 pub(super) fn private_variables(file: &ClusterFile) -> BTreeSet<String> {
     let nodes = file.nodes().unwrap_or_else(|| vec!["n0".into()]);
-    let variables = internal::file_variables(file, &nodes);
+    let variables = inspection::file_variables(file, &nodes);
     let here = file.path.parent().unwrap_or(&file.path);
     if variables.is_empty() || !git::is_repository(here) {
         return BTreeSet::new();
@@ -100,7 +102,7 @@ pub(super) fn private_variables(file: &ClusterFile) -> BTreeSet<String> {
 /// Whether the keys `env` of a plan's file have a credential that is not committed.
 pub(super) fn has_secrets(plan: &Plan) -> bool {
     let Some(file) = &plan.cluster else { return false };
-    let secrets = internal::written_secrets(file, &plan.nodes);
+    let secrets = inspection::written_secrets(file, &plan.nodes);
     let values = secrets.values().iter().map(String::as_str);
     git::committed(file.path.parent().unwrap_or(&file.path), values).len() < secrets.values().len()
 }
@@ -143,7 +145,7 @@ pub(super) fn prepare(
 /// Runs the test's command `build`, if it has one.
 pub(super) fn build(file: &ClusterFile, is_quiet: bool) -> Result<(), CliError> {
     let invalid = |mistake| CliError::Arguments(located(&file.path, &mistake));
-    let Some(command) = internal::build(file).map_err(invalid)? else { return Ok(()) };
+    let Some(command) = inspection::build(file).map_err(invalid)? else { return Ok(()) };
     if !is_quiet {
         output::note("Building the tests");
     }
@@ -176,14 +178,15 @@ pub(super) fn create_images(
     Ok(file)
 }
 
-/// Shows `filter` the programs that the file's command `migrate` starts. See [`internal::observe`].
+/// Shows `filter` the programs that the file's command `migrate` starts. See
+/// [`preparation::observe`].
 pub(super) fn observe(
     mut file: ClusterFile,
     plan: &Plan,
     filter: ExecFilter,
 ) -> Result<String, CliError> {
     with_launcher(&mut file, plan, |file, launcher| {
-        internal::observe(plan, file.clone(), launcher, signals::watch(), filter)
+        preparation::observe(plan, file.clone(), launcher, signals::watch(), filter)
     })
 }
 

@@ -2,20 +2,20 @@
 
 use std::path::PathBuf;
 
-use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::plan::document::Mistake;
-use glomers_workbench::plan::settings::SettingError;
-use glomers_workbench::run::{PlanError, RunError};
+use glomers_plan::document::Mistake;
+use glomers_plan::settings::SettingError;
+use glomers_report::check::OpenError;
+use glomers_report::export::ExportError;
+use glomers_report::serve::ServeError;
+use glomers_run::{PlanError, RunError};
+use glomers_search::executor::ExecuteError;
+use glomers_store::run_directory::archive::ArchiveError;
+use glomers_store::sweep_file::SweepFileError;
 use glomers_world::SpawnError;
 
 use super::exit::ExitStatus;
-use crate::check::OpenError;
 use crate::course::new::ProjectError;
 use crate::execution::TestError;
-use crate::export::ExportError;
-use crate::report::serve::ServeError;
-use crate::store::run_directory::archive::ArchiveError;
-use crate::store::sweep_file::SweepFileError;
 
 /// Why a command failed.
 #[derive(Debug, thiserror::Error)]

@@ -7,10 +7,10 @@ use std::fmt::Write;
 
 use clap::builder::StyledStr;
 use clap::{Arg, Command};
-use glomers_check::internal::CompactSort;
-use glomers_workbench::run::registry;
+use glomers_check::CompactSort;
+use glomers_report::serve::has_playground;
+use glomers_run::registry;
 
-use crate::report::serve::has_playground;
 use crate::text::wrap;
 
 /// The groups of `glomers --help`. It only names the commands that are not listed.

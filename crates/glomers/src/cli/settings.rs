@@ -6,8 +6,10 @@ use std::sync::Once;
 
 use clap::Args;
 use glomers_check::Mode;
-use glomers_workbench::executor::Executor;
-use glomers_workbench::run::CheckedPlan;
+use glomers_platform::{clock, shell};
+use glomers_run::CheckedPlan;
+use glomers_search::executor::Executor;
+use glomers_store::run_directory::manifest::NodeProgram;
 
 use super::args::plan::PlanArguments;
 use super::args::program::ProgramArguments;
@@ -20,9 +22,6 @@ use super::terminal::output;
 use super::terminal::progress::Terminal;
 use crate::execution::seeds::UnstoredRun;
 use crate::execution::{self, Hooks, Report, Request, virtual_run};
-use crate::platform::clock;
-use crate::store::run_directory::manifest::NodeProgram;
-use crate::text::shell;
 
 /// The settings that all runs of a command share.
 #[derive(Debug, Clone)]

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use glomers_workbench::plan::document::advice;
+use glomers_plan::document::advice;
 
 use super::doc;
 

@@ -4,9 +4,9 @@
 use std::fmt::Write as _;
 
 use glomers_protocol::ErrorCode;
-use glomers_workbench::workloads::schema::Rpc;
-use glomers_workbench::workloads::service_rpcs::ServiceRpcs;
-use glomers_workbench::workloads::{self, Definition, service_rpcs};
+use glomers_workloads::schema::Rpc;
+use glomers_workloads::service_rpcs::ServiceRpcs;
+use glomers_workloads::{Definition, service_rpcs};
 
 /// The rules for all messages.
 const MESSAGES: &str = include_str!("doc/messages.md");
@@ -22,7 +22,7 @@ pub fn protocol_page() -> String {
         let _ = writeln!(page, "| {} | {} | {is_definite} |", info.code.0, info.name);
     }
     page.push_str("\n## Workloads\n");
-    for workload in workloads::all() {
+    for workload in glomers_workloads::all() {
         page.push_str(&workload_section(workload));
     }
     page.push_str(
@@ -55,7 +55,7 @@ pub fn workload_section(workload: &Definition) -> String {
 
 /// The reference page for workload files.
 pub fn workload_file_page() -> String {
-    format!("{}\n{}", include_str!("doc/workload-file.md"), workloads::file::reference())
+    format!("{}\n{}", include_str!("doc/workload-file.md"), glomers_workloads::file::reference())
 }
 
 fn describe(rpc: &Rpc) -> String {

@@ -12,12 +12,12 @@ pub(crate) mod terms;
 
 use std::fmt::Write as _;
 
-use glomers_workbench::plan::script;
-use glomers_workbench::plan::settings::Setting;
-use glomers_workbench::run::nemeses;
-use glomers_workbench::workloads;
+use glomers_plan::script;
+use glomers_plan::settings::Setting;
+use glomers_run::nemeses;
+use glomers_workloads::challenges;
 
-use super::{challenges, doc};
+use super::doc;
 use crate::text::{markdown, wrap};
 
 /// The topic about scripted faults.
@@ -48,7 +48,7 @@ pub fn contents() -> String {
 /// The page of a workload, with its requests and its challenges; `None` if there is no such
 /// workload.
 pub fn workload(name: &str) -> Option<String> {
-    let workload = workloads::find(name)?;
+    let workload = glomers_workloads::find(name)?;
     let mut page = markdown::plain(&doc::workload_section(workload)) + "\n";
     write_options(workload.settings, &mut page);
     let mut challenges =

@@ -15,13 +15,13 @@ mod workflow;
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
+use glomers_platform::{atomic_file, system};
+use glomers_workloads::challenges::Challenge;
 pub(crate) use makefile::{challenge_of_project, has_build_step};
 pub(crate) use nodes::is_unchanged_solution;
 pub use source::{Repository, Revision, Source};
 
 use self::makefile::Recipes;
-use super::challenges::Challenge;
-use crate::platform::{atomic_file, system};
 
 /// The language of a project.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]

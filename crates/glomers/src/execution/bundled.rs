@@ -8,13 +8,11 @@ use std::process::ExitCode;
 
 use glomers_node::sans_io::{CoreOptions, LineCore, NodeCore};
 use glomers_node::{Node, Router};
+use glomers_platform::system;
 use glomers_protocol::NodeId;
-use glomers_workbench::run::cluster::StartStepped;
-use glomers_world::internal::{BAD_ARGUMENTS, InProcess};
-use glomers_world::{Limits, SpawnError, VirtualLog};
-
-use crate::platform::system;
-use crate::store::run_directory::manifest::NodeProgram;
+use glomers_run::cluster::StartStepped;
+use glomers_store::run_directory::manifest::NodeProgram;
+use glomers_world::{BAD_ARGUMENTS, InProcess, Limits, SpawnError, VirtualLog};
 
 /// A constructor of a node's core.
 type Make = Box<dyn FnOnce(CoreOptions) -> NodeCore>;

@@ -8,17 +8,17 @@ use std::path::Path;
 use std::{fmt, io};
 
 use glomers_node::Time;
+use glomers_plan::Plan;
+use glomers_platform::scratch::Scratch;
 use glomers_protocol::text::excerpt;
-use glomers_workbench::internal::rows;
-use glomers_workbench::plan::Plan;
-use glomers_world::internal::{CallLog, HostCall};
+use glomers_store::run_directory::StoreError;
+use glomers_store::run_directory::journal::Journal;
+use glomers_trace::rows;
+use glomers_world::{CallLog, HostCall};
 
 use super::TestError;
 use super::determinism::timestamp;
 use super::virtual_run::scratch_directory;
-use crate::platform::scratch::Scratch;
-use crate::store::run_directory::StoreError;
-use crate::store::run_directory::journal::Journal;
 
 /// How many of a host's different results are listed.
 const MAX_RESULTS: usize = 3;
@@ -145,7 +145,7 @@ impl fmt::Display for CallDifference {
 
 #[cfg(test)]
 mod tests {
-    use glomers_world::internal::LoggedCall;
+    use glomers_world::LoggedCall;
 
     use super::*;
 

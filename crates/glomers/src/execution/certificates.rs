@@ -4,8 +4,8 @@ use std::fs;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::Path;
 
-use glomers_workbench::plan::Date;
-use glomers_workbench::verdict::Conclusion;
+use glomers_plan::Date;
+use glomers_verdict::Conclusion;
 use glomers_world::open_node_log;
 
 /// How much of the end of each log is searched. A rejected certificate is rejected again and again.

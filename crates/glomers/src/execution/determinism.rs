@@ -6,11 +6,10 @@ use std::{fmt, io};
 
 use glomers_node::Time;
 use glomers_protocol::text::{escape, excerpt};
-use glomers_workbench::trace::{Event, EventKind, HostEvent, Reader};
+use glomers_store::run_directory::journal::{self, Damage, Journal};
+use glomers_trace::{Event, EventKind, HostEvent, Reader};
 use glomers_world::journal::Record;
 use glomers_world::{ConnectionEvent, DatagramEvent, ModelLimit};
-
-use crate::store::run_directory::journal::{self, Damage, Journal};
 
 /// How much of a message is shown, in characters.
 const BODY_CHARS: usize = 200;
@@ -192,11 +191,11 @@ mod tests {
 
     use glomers_node::sans_io::{CoreOptions, NodeCore};
     use glomers_node::{Random, Router};
+    use glomers_store::run_directory::files;
+    use glomers_store::run_directory::samples::{cut_short, directory_with_reads};
     use glomers_world::{ClockKind, HostRole, World, WorldOptions};
 
     use super::*;
-    use crate::store::run_directory::files;
-    use crate::store::run_directory::journal::tests::{cut_short, directory_with_reads};
 
     #[derive(Clone, serde::Serialize, serde::Deserialize)]
     struct Word {

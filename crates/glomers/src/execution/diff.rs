@@ -6,9 +6,8 @@ use comfy_table::{CellAlignment, Table, TableStyle, presets};
 use glomers_check::{Operation, Validity};
 use glomers_protocol::NodeId;
 use glomers_protocol::text::{count, escape, escape_lines, excerpt};
+use glomers_verdict::{Conclusion, Tally};
 use glomers_workbench::simulation::records;
-use glomers_workbench::trace;
-use glomers_workbench::verdict::{Conclusion, Tally};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -84,7 +83,7 @@ pub(crate) struct Difference {
 
 impl Run {
     pub(crate) fn new(conclusion: &Conclusion, history: &[Operation]) -> Self {
-        let latencies = trace::latencies(history);
+        let latencies = glomers_trace::latencies(history);
         Self {
             validity: conclusion.validity,
             sentence: conclusion.sentence.clone(),
@@ -132,8 +131,8 @@ impl Message {
 /// The messages of each node, in the order of the nodes.
 fn sent_messages(journal: &[u8], nodes: &[NodeId]) -> Vec<Vec<Message>> {
     let mut messages: Vec<Vec<Message>> = nodes.iter().map(|_| Vec::new()).collect();
-    for message in trace::messages(records(journal)) {
-        let trace::Message { src, dest, body, sent, .. } = &*message;
+    for message in glomers_trace::messages(records(journal)) {
+        let glomers_trace::Message { src, dest, body, sent, .. } = &*message;
         let Some(index) = nodes.iter().position(|node| node == src) else { continue };
         let mut body = serde_json::from_str(body).unwrap_or_else(|_| Value::from(&**body));
         if let Value::Object(body) = &mut body {

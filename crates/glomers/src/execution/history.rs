@@ -13,13 +13,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
-use glomers_workbench::run::operation_record::RecordError;
+use glomers_platform::threads::Worker;
+use glomers_run::operation_record::RecordError;
+use glomers_store::run_directory::{RunDirectory, StoreError, files};
 
 pub(crate) use self::follower::Collected;
 pub use self::follower::DEFAULT_LIMIT;
 use self::follower::{FollowError, Follower};
-use crate::platform::threads::Worker;
-use crate::store::run_directory::{RunDirectory, StoreError, files};
 
 /// How often new records of the journal are read.
 const POLL: Duration = Duration::from_millis(100);

@@ -7,9 +7,8 @@ use std::io::BufReader;
 
 use glomers_check::formats::Reader;
 use glomers_check::{Name, Operation, Value, edn};
-
-use crate::platform::atomic_file;
-use crate::store::run_directory::{RunDirectory, StoreError, files};
+use glomers_platform::atomic_file;
+use glomers_store::run_directory::{RunDirectory, StoreError, files};
 
 /// The directory of the keys, inside that of the run.
 const DIRECTORY: &str = "independent";
@@ -73,8 +72,9 @@ fn key_and_value(operation: &Operation) -> Option<(&Value, &Value)> {
 
 #[cfg(test)]
 mod tests {
+    use glomers_platform::clock;
+
     use super::*;
-    use crate::platform::clock;
 
     #[test]
     fn each_key_has_its_operations_and_those_of_the_nemesis() {

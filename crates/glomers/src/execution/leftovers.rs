@@ -9,7 +9,7 @@ use std::time::SystemTime;
 use glomers_check::txn::Anomaly;
 use glomers_check::{Finding, FindingKind};
 use glomers_protocol::text;
-use glomers_workbench::verdict::Conclusion;
+use glomers_verdict::Conclusion;
 
 /// How many files a remark names.
 const MAX_NAMED: usize = 3;

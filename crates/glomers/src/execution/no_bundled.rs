@@ -2,9 +2,8 @@
 
 use std::path::Path;
 
-use glomers_workbench::run::cluster::StartStepped;
-
-use crate::store::run_directory::manifest::NodeProgram;
+use glomers_run::cluster::StartStepped;
+use glomers_store::run_directory::manifest::NodeProgram;
 
 pub(crate) fn start(_: &NodeProgram, _logs: &Path) -> Option<StartStepped> {
     None

@@ -14,14 +14,13 @@ use std::time::Duration;
 
 pub(crate) use comparison::{Comparison, Difference};
 pub(crate) use debugger::debug;
+use glomers_platform::clock::Stopwatch;
+use glomers_platform::scratch::Scratch;
 use glomers_protocol::{NodeId, text};
+use glomers_store::run_directory::log::Follower;
+use glomers_store::run_directory::manifest::NodeProgram;
 use glomers_world::{Limits, LoneEvent, LoneProcess, ProcessSpec, SpawnError, node_seed};
 pub(crate) use recording::Recording;
-
-use crate::platform::clock::Stopwatch;
-use crate::platform::scratch::Scratch;
-use crate::store::run_directory::log::Follower;
-use crate::store::run_directory::manifest::NodeProgram;
 
 /// How much longer than in the recorded run the node may take.
 const GRACE_PERIOD: Duration = Duration::from_secs(2);

@@ -1,16 +1,16 @@
 //! The reports of a run that has ended: diagrams and plots.
 
 use glomers_check::Mode;
-use glomers_workbench::plan::Plan;
-use glomers_workbench::verdict::Conclusion;
+use glomers_plan::Plan;
+use glomers_platform::threads::both;
+use glomers_report::pictures::ReportError;
+use glomers_report::pictures::cycles::write_cycles;
+use glomers_report::pictures::plots::write_plots;
+use glomers_store::run_directory::{RunDirectory, StoreError, files};
+use glomers_verdict::Conclusion;
 
 use super::history::{Collected, HistoryError, HistoryFollower};
 use super::independent;
-use crate::platform::threads::both;
-use crate::report::pictures::ReportError;
-use crate::report::pictures::cycles::write_cycles;
-use crate::report::pictures::plots::write_plots;
-use crate::store::run_directory::{RunDirectory, StoreError, files};
 
 /// Why a report can't be generated.
 #[derive(Debug, thiserror::Error)]

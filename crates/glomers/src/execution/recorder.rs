@@ -6,14 +6,14 @@ use std::rc::Rc;
 use glomers_check::Operation;
 use glomers_node::Time;
 use glomers_protocol::text;
-use glomers_workbench::run::{Event, Observer};
-use glomers_workbench::verdict::Analysis;
+use glomers_run::{Event, Observer};
+use glomers_store::run_directory::log::{Follower, Log};
+use glomers_store::run_directory::{RunDirectory, StoreError};
+use glomers_verdict::Analysis;
 use glomers_world::{ClockKind, MessageEnd, MessageEvent, World};
 
 use super::status::{Activity, Progress};
 use super::{Request, Screen};
-use crate::store::run_directory::log::{Follower, Log};
-use crate::store::run_directory::{RunDirectory, StoreError};
 
 /// The observer of a stored run.
 pub(super) struct Recorder<'a> {

@@ -9,22 +9,24 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use glomers_workbench::executor::{ExecuteError, Executor, Job, Nodes};
-use glomers_workbench::internal::{Backlog, Campaign, Recorder, Run, RunJob, judge_replay};
-use glomers_workbench::plan::Plan;
-use glomers_workbench::run::cluster::Hosting;
-use glomers_workbench::run::{CheckedPlan, Event, RunError};
-use glomers_workbench::search::sweep::SeedResult;
-use glomers_workbench::verdict::Conclusion;
+use glomers_plan::Plan;
+use glomers_platform::clock::Stopwatch;
+use glomers_platform::scratch::Scratch;
+use glomers_run::cluster::Hosting;
+use glomers_run::{CheckedPlan, Event, RunError};
+use glomers_search::executor::{ExecuteError, Executor, Job, Nodes};
+use glomers_search::judge::{Run, judge_replay};
+use glomers_search::sweep::SeedResult;
+use glomers_search::sweep::backlog::Backlog;
+use glomers_search::sweep::campaign::{Campaign, Recorder, RunJob};
+use glomers_store::run_directory::log::Log;
+use glomers_store::run_directory::manifest::NodeProgram;
+use glomers_store::run_directory::{StoreError, files, stacks, timeline};
+use glomers_verdict::Conclusion;
 use glomers_world::{ClockKind, Journal};
 
 use super::history::HistoryFollower;
 use super::{Concluded, Report, Request, TestError, leftovers, virtual_run};
-use crate::platform::clock::Stopwatch;
-use crate::platform::scratch::Scratch;
-use crate::store::run_directory::log::Log;
-use crate::store::run_directory::manifest::NodeProgram;
-use crate::store::run_directory::{StoreError, files, stacks, timeline};
 
 /// Like [`Campaign::run`], but `see` also gets the run of each seed whose result `is_wanted`.
 /// `executor` must host `program`.

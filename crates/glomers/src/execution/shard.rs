@@ -4,7 +4,7 @@
 use std::fs;
 use std::str::FromStr;
 
-use crate::store::sweep_file::shard::Shard;
+use glomers_store::sweep_file::shard::Shard;
 
 /// `--shard`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

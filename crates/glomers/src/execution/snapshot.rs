@@ -6,17 +6,16 @@ use std::{fs, io};
 
 use glomers_check::{Mode, Operation};
 use glomers_node::Time;
-use glomers_workbench::internal::VOLUMES;
-use glomers_workbench::run::{CheckedPlan, Ending, Event, Observer, RunError, Runner};
-use glomers_world::internal::folders::{ROOT, TMP};
-use glomers_world::internal::temporary_files;
-use glomers_world::{ClockKind, Journal, World};
+use glomers_platform::scratch::Scratch;
+use glomers_platform::{signals, system};
+use glomers_run::servers::folders::VOLUMES;
+use glomers_run::{CheckedPlan, Ending, Event, Observer, RunError, Runner};
+use glomers_store::run_directory::manifest::NodeProgram;
+use glomers_store::run_directory::timeline;
+use glomers_world::folders::{ROOT, TMP};
+use glomers_world::{ClockKind, Journal, World, temporary_files};
 
 use super::virtual_run;
-use crate::platform::scratch::Scratch;
-use crate::platform::{signals, system};
-use crate::store::run_directory::manifest::NodeProgram;
-use crate::store::run_directory::timeline;
 
 /// A run that has stopped. Its programs are frozen, so their files are those of one instant.
 pub(crate) struct Snapshot {

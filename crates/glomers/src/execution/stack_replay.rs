@@ -4,12 +4,11 @@
 use std::io;
 use std::path::Path;
 
-use glomers_workbench::executor::{Executor, Job};
-use glomers_workbench::run::CheckedPlan;
-use glomers_workbench::verdict::Conclusion;
+use glomers_run::CheckedPlan;
+use glomers_search::executor::{Executor, Job};
+use glomers_store::run_directory::{files, stacks};
+use glomers_verdict::Conclusion;
 use glomers_world::HAS_SUPERVISOR;
-
-use crate::store::run_directory::{files, stacks};
 
 /// Adds its stacks to the directory of a run under virtual time, if its report can use them. Call
 /// it after the run without faults.

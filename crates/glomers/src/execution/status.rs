@@ -2,15 +2,14 @@
 
 use std::fmt;
 
-use glomers_check::internal::CompactSort;
-use glomers_check::{Name, Operation, OperationKind, Process};
+use glomers_check::{CompactSort, Name, Operation, OperationKind, Process};
 use glomers_node::Time;
+use glomers_plan::Plan;
 use glomers_protocol::NodeId;
 use glomers_protocol::text::{count, escape, grouped};
-use glomers_workbench::plan::Plan;
-use glomers_workbench::run::Event;
-use glomers_workbench::verdict::OperationCounts;
-use glomers_workbench::workloads::assignment::Assignment;
+use glomers_run::Event;
+use glomers_verdict::OperationCounts;
+use glomers_workloads::assignment::Assignment;
 use glomers_world::World;
 
 /// The progress of a run.

@@ -6,20 +6,18 @@ use std::num::NonZero;
 use std::path::{Path, PathBuf};
 
 use glomers_check::Mode;
+use glomers_launcher::LAUNCHER_COMMAND;
+use glomers_plan::Plan;
+use glomers_platform::scratch::Scratch;
+use glomers_platform::{signals, system};
 use glomers_protocol::NodeId;
-use glomers_workbench::executor::{Executor, Nodes};
-use glomers_workbench::plan::Plan;
-use glomers_workbench::run::RunError;
-use glomers_workbench::run::cluster::{Hosting, Specification};
+use glomers_run::RunError;
+use glomers_run::cluster::{Hosting, Specification};
+use glomers_search::executor::{Executor, Nodes};
+use glomers_store::run_directory::manifest::NodeProgram;
 use glomers_world::{ClockKind, ProcessSpec};
 
 use super::bundled;
-use crate::platform::scratch::Scratch;
-use crate::platform::{signals, system};
-use crate::store::run_directory::manifest::NodeProgram;
-
-/// The first argument with which this program becomes the launcher of a node's servers.
-pub(super) const LAUNCHER_COMMAND: &str = "__launch-servers";
 
 /// Runs plans on `program` until a signal arrives, up to `jobs` at a time (default: one per CPU).
 pub(crate) fn executor(
@@ -27,13 +25,16 @@ pub(crate) fn executor(
     mode: Mode,
     jobs: Option<NonZero<usize>>,
 ) -> Executor<'_> {
-    Executor::parallel(program, mode, jobs).until(signals::cancel())
+    Executor::parallel(ProgramNodes(program), mode, jobs).until(signals::cancel())
 }
 
-impl Nodes for NodeProgram {
+/// Nodes that all run one program.
+pub(crate) struct ProgramNodes<'a>(pub(crate) &'a NodeProgram);
+
+impl Nodes for ProgramNodes<'_> {
     fn host(&self, plan: &Plan) -> Result<(Hosting, Box<dyn Any>), RunError> {
         let scratch = scratch_directory(plan)?;
-        Ok((hosting(self, plan, scratch.path(), scratch.path())?, Box::new(scratch)))
+        Ok((hosting(self.0, plan, scratch.path(), scratch.path())?, Box::new(scratch)))
     }
 }
 

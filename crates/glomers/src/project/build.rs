@@ -11,14 +11,14 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 use std::{io, thread};
 
+use glomers_platform::scratch::Scratch;
+use glomers_platform::system;
 use glomers_protocol::text::{escape, shorten};
-use glomers_workbench::internal::Build;
-use glomers_world::internal::{Secrets, plain_path};
+use glomers_run::servers::inspection::Build;
+use glomers_world::{Secrets, plain_path};
 
 use super::expansion::BUILD_FOLDER;
 use super::script::withheld_name;
-use crate::platform::scratch::Scratch;
-use crate::platform::system;
 
 /// The first argument with which this program runs a step of a build.
 const STEP_COMMAND: &str = "__build";

@@ -9,13 +9,13 @@ mod server;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use glomers_workbench::internal::{escape_placeholders, port_pair};
-use glomers_workbench::plan::document::{Item, Mistake, entries};
-use glomers_world::internal::plain_path;
+use glomers_plan::cluster_file::parse::port_pair;
+use glomers_plan::cluster_file::template::escape_placeholders;
+use glomers_plan::document::{Item, Mistake, entries};
+use glomers_platform::shell;
+use glomers_world::plain_path;
 use toml::de::{DeTable, DeValue};
 use toml::{Table, Value};
-
-use crate::text::shell;
 
 /// The variable with the folder for a build's results, relative to the test's directory.
 pub(super) const BUILD_FOLDER: &str = "GLOMERS_BUILD";

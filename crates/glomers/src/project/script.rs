@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use glomers_workbench::internal::split_reference;
+use glomers_plan::cluster_file::variables::split_reference;
+use glomers_platform::shell::quoted;
 use serde::Deserialize;
-
-use crate::text::shell::quoted;
 
 /// Scripts by the keys that they become. `@ARGS@` in a script is the key `args`.
 #[derive(Debug, Default, Deserialize)]

@@ -5,12 +5,12 @@ use std::cell::OnceCell;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
+use glomers_diagnosis::source::SourceLine;
+use glomers_platform::system;
 use glomers_protocol::text::shorten;
-use glomers_workbench::internal::SourceLine;
-use glomers_world::internal::{Frame, Secrets};
+use glomers_world::{Frame, Secrets};
 
 use super::paths;
-use crate::platform::system;
 
 const MAX_FILE_BYTES: u64 = 8 << 20;
 /// How much of a statement is quoted.

@@ -2,7 +2,7 @@
 
 use std::env;
 
-use super::shell;
+use glomers_platform::shell;
 
 /// The advice for the command line of this process, if a container would have virtual time.
 pub(crate) fn advice() -> Option<String> {

@@ -12,7 +12,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use glomers_check::txn::{Anomaly, Model};
-use glomers_workbench::internal::{STRATEGIES, Strategy};
+use glomers_search::sweep::strategies::{STRATEGIES, Strategy};
 use pages::Page;
 
 use crate::support::has_virtual_time;

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::{env, fs};
 
-use glomers::course::challenges;
+use glomers_workloads::challenges;
 
 /// The end marker of a task, which begins with `<!-- task 3c -->`.
 const END: &str = "<!-- end of the task -->";

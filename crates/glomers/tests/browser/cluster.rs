@@ -1,6 +1,5 @@
 //! The cluster view, in a frame as the playground shows it.
 
-use glomers_workbench::trace;
 use glomers_world::journal::JournalReader;
 
 use super::*;
@@ -105,7 +104,7 @@ fn a_message_that_is_chosen_by_keyboard_is_the_only_one_that_its_fault_loses() {
     let journal = fs::read(run(fault["line"].as_str().expect("a line")).join("run.journal"));
     let journal = journal.expect("the run has one");
     let records = JournalReader::new(&journal[..]).flatten();
-    let lost = trace::read(records).filter_map(|event| {
+    let lost = glomers_trace::read(records).filter_map(|event| {
         let (message, _) = event.loss().filter(|(message, _)| message.is_between_nodes())?;
         Some(json!([message.kind(), message.src.as_str(), message.sent.time.as_ns()]))
     });

@@ -59,7 +59,7 @@ fn a_run_that_is_not_valid_has_its_page_as_one_file() {
 
 /// The columns that a report holds, as the page's own script unpacks them.
 pub(super) fn unpacked(report: &Path) -> Vec<u8> {
-    let module = concat!(env!("CARGO_MANIFEST_DIR"), "/assets/page/packed.js");
+    let module = concat!(env!("CARGO_MANIFEST_DIR"), "/../report/assets/page/packed.js");
     let script = format!(
         "import {{ unpack }} from {module:?};
          import {{ readFileSync }} from 'node:fs';

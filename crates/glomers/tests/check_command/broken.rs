@@ -102,7 +102,7 @@ fn answer(bytes: &[u8]) -> Validity {
     let directory = tempfile::tempdir().expect("a scratch directory");
     let path = directory.path().join("history");
     fs::write(&path, bytes).expect("writable");
-    let question = glomers::check::Question {
+    let question = glomers_report::check::Question {
         workload: None,
         checker: None,
         models: Vec::new(),
@@ -111,11 +111,11 @@ fn answer(bytes: &[u8]) -> Validity {
         has_initial_transaction: false,
         mode: glomers_check::Mode::Strict,
     };
-    let watch = glomers::check::Watch::default();
-    let source = glomers::check::Source::open(&path, &watch).expect("it is there");
-    let answers = [glomers::check::check(&path, source, &question, &watch)];
-    let _ = glomers::check::report::human(&answers);
-    let cases = answers.iter().map(|answer| glomers::report::junit::Case {
+    let watch = glomers_report::check::Watch::default();
+    let source = glomers_report::check::Source::open(&path, &watch).expect("it is there");
+    let answers = [glomers_report::check::check(&path, source, &question, &watch)];
+    let _ = glomers_report::check::report::human(&answers);
+    let cases = answers.iter().map(|answer| glomers_report::junit::Case {
         name: "history",
         class: "history",
         validity: answer.validity,
@@ -124,7 +124,7 @@ fn answer(bytes: &[u8]) -> Validity {
         output: "",
         time: None,
     });
-    glomers::report::junit::report("random histories", cases).expect("XML");
+    glomers_report::junit::report("random histories", cases).expect("XML");
     answers[0].validity
 }
 

@@ -9,7 +9,7 @@ use std::process::Command;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use glomers::store::run_directory::manifest::{RunClock, RunFile};
+use glomers_store::run_directory::manifest::{RunClock, RunFile};
 use regex::Regex;
 
 use crate::support::server::Server;

@@ -27,7 +27,7 @@ fn a_full_disk_ends_the_run_and_leaves_it_readable() {
     let run: serde_json::Value =
         serde_json::from_str(&sandbox.read("run.json")).expect("it is whole");
     assert_eq!(run["plan"]["workload"], "echo");
-    let summary = glomers::store::summary::RunSummary::read(&sandbox.run_directory());
+    let summary = glomers_store::summary::RunSummary::read(&sandbox.run_directory());
     assert_eq!(summary.workload.as_deref(), Some("echo"));
 }
 

@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use glomers::course::challenges;
 use glomers::course::new::{Language, Project, Repository, Revision, Source, WORKFLOW};
+use glomers_workloads::challenges;
 use regex::Regex;
 
 use crate::support::Sandbox;

@@ -5,7 +5,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use glomers_workbench::trace::{self, EventKind};
+use glomers_trace::EventKind;
 use glomers_world::journal::JournalReader;
 use serde_json::Value;
 
@@ -105,7 +105,7 @@ fn skeleton(sandbox: &Sandbox, language: &str) -> PathBuf {
 fn events(sandbox: &Sandbox) -> impl Iterator<Item = EventKind> {
     let journal = JournalReader::open(&sandbox.run_directory().join("run.journal"));
     let records = journal.expect("it has a journal").map(|record| record.expect("it is intact"));
-    trace::read(records).map(|event| event.kind)
+    glomers_trace::read(records).map(|event| event.kind)
 }
 
 fn number(json: &str, key: &str) -> u64 {

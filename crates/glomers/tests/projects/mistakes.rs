@@ -5,7 +5,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use glomers::course::challenges;
+use glomers_workloads::challenges;
 use serde_json::Value;
 
 use super::{can_try, templates};

@@ -16,7 +16,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use glomers::course::challenges;
+use glomers_workloads::challenges;
 use handlers::{GO, JAVA, JAVASCRIPT, Lines, PYTHON, RUST, written};
 
 use crate::support::requirements::is_installed;

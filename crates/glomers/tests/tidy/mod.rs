@@ -15,7 +15,7 @@ use std::{fs, slice};
 
 use modules::Modules;
 
-/// The crates of the workspace that each crate may depend on: the edges of ARCHITECTURE.md.
+/// The crates that may depend on fewer of ours than their order in ARCHITECTURE.md allows.
 const EDGES: &[(&str, &[&str])] = &[
     ("crates/protocol", &[]),
     ("crates/node", &["glomers-protocol"]),
@@ -23,18 +23,10 @@ const EDGES: &[(&str, &[&str])] = &[
     ("crates/canvas", &["glomers-check", "glomers-protocol"]),
     ("crates/lockstep", &[]),
     ("crates/world", &["glomers-lockstep", "glomers-node", "glomers-protocol"]),
-    ("crates/workbench", &["glomers-check", "glomers-node", "glomers-protocol", "glomers-world"]),
-    (
-        "crates/glomers",
-        &[
-            "glomers-canvas",
-            "glomers-check",
-            "glomers-node",
-            "glomers-protocol",
-            "glomers-workbench",
-            "glomers-world",
-        ],
-    ),
+    ("crates/text", &["glomers-protocol"]),
+    ("crates/wire", &["glomers-node", "glomers-protocol", "glomers-text", "glomers-world"]),
+    ("crates/data", &["glomers-protocol"]),
+    ("crates/launcher", &["glomers-protocol", "glomers-text", "glomers-world"]),
     ("nodes/echo", &["glomers-node"]),
     ("nodes/crdt", &["glomers-node"]),
     ("nodes/first-steps", &["glomers-node"]),
@@ -74,6 +66,21 @@ fn every_crate_keeps_to_its_edges() {
         for name in dependencies {
             let is_ours = name == "glomers" || name.starts_with("glomers-");
             assert!(!is_ours || allowed.contains(&name), "{directory} must not depend on {name}");
+        }
+    }
+}
+
+#[test]
+fn every_crate_uses_only_those_above_it_in_the_table() {
+    let page = fs::read_to_string(root().join("ARCHITECTURE.md")).expect("the page is there");
+    let rows = page.lines().filter_map(|line| line.strip_prefix("| `crates/")?.split('`').next());
+    let listed = Vec::from_iter(rows);
+    assert_eq!(listed.len(), entries(&root().join("crates")).len(), "a crate is not in the table");
+    for (index, name) in listed.iter().enumerate() {
+        let manifest = fs::read_to_string(root().join("crates").join(name).join("Cargo.toml"))
+            .expect("a crate has a manifest");
+        for used in dependencies(&manifest).iter().filter_map(|it| it.strip_prefix("glomers-")) {
+            assert!(listed[..index].contains(&used), "{name} must not depend on {used}");
         }
     }
 }
@@ -140,11 +147,31 @@ fn sources(directory: &Path) -> Vec<PathBuf> {
         .collect()
 }
 
+/// The Rust files of these crates' libraries.
+fn sources_of(crates: &[&str]) -> Vec<PathBuf> {
+    crates.iter().flat_map(|name| sources(&root().join("crates").join(name).join("src"))).collect()
+}
+
+/// The crates from plans to the command line.
+const UPPER_CRATES: &[&str] = &[
+    "plan",
+    "workloads",
+    "run",
+    "trace",
+    "diagnosis",
+    "verdict",
+    "search",
+    "workbench",
+    "store",
+    "report",
+    "glomers",
+];
+
 /// A journal may be damaged, so only `Journal`, which reports the damage, may read one. The
 /// exception is the history, which follows a journal that is still growing.
 #[test]
 fn no_damage_of_a_journal_is_swallowed() {
-    let sources = sources(&root().join("crates/glomers/src"));
+    let sources = sources_of(&["store", "report", "glomers"]);
     assert!(sources.len() > 50, "only {} files were found", sources.len());
     let readers = ["run_directory/journal.rs", "execution/history/follower.rs"];
     for path in sources {
@@ -207,7 +234,7 @@ fn every_dependency_is_content_with_our_oldest_rust() {
 
 #[test]
 fn nodes_are_built_without_an_asynchronous_runtime() {
-    for (directory, _) in EDGES.iter().filter(|(directory, _)| *directory != "crates/glomers") {
+    for (directory, _) in EDGES {
         let manifest = fs::read_to_string(root().join(directory).join("Cargo.toml"))
             .expect("a crate has a manifest");
         assert!(!dependencies(&manifest).contains(&"tokio"), "{directory} depends on tokio");
@@ -286,7 +313,7 @@ fn make(arguments: &[&str]) -> String {
 
 #[test]
 fn make_runs_the_official_command_of_every_challenge() {
-    for challenge in glomers::course::challenges::ALL {
+    for challenge in glomers_workloads::challenges::ALL {
         let workload = challenge.runs[0]
             .options
             .split_whitespace()

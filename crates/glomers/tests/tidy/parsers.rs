@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::{root, sources};
+use super::{UPPER_CRATES, root, sources_of};
 
 /// The functions that take the text of a cluster file or a fault script, or parse one again.
 const PARSERS: [&str; 4] =
@@ -10,9 +10,9 @@ const PARSERS: [&str; 4] =
 
 #[test]
 fn no_search_parses_a_cluster_file_or_a_script() {
-    let folder = root().join("crates/workbench/src");
+    let folder = root().join("crates");
     let (mut unused, mut in_searches) = (PARSERS.to_vec(), Vec::new());
-    for path in [sources(&folder), sources(&root().join("crates/glomers/src"))].concat() {
+    for path in sources_of(UPPER_CRATES) {
         let name = path.strip_prefix(&folder).unwrap_or(&path).to_string_lossy();
         if name.ends_with("tests.rs") {
             continue;
@@ -21,7 +21,7 @@ fn no_search_parses_a_cluster_file_or_a_script() {
         let product = text.split("\nmod tests {").next().unwrap_or_default();
         for parser in PARSERS.into_iter().filter(|parser| product.contains(parser)) {
             unused.retain(|other| *other != parser);
-            if name.starts_with("search") || name.starts_with("regressions") {
+            if name.starts_with("search") {
                 in_searches.push(format!("{name}: {parser}"));
             }
         }

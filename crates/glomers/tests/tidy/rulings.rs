@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use super::{root, sources};
+use super::{root, sources_of};
 
 /// The code that makes a ruling, or names a reason that excuses a failure.
 const EXCUSES: [&str; 7] = [
@@ -17,19 +17,19 @@ const EXCUSES: [&str; 7] = [
 ];
 
 const JUDGE: [&str; 4] = [
-    "search/judge",
-    "verdict/rulings",
+    "search/src/judge",
+    "verdict/src/rulings",
     // It defines the types.
-    "plan/cases/ruling.rs",
+    "verdict/src/cases/ruling.rs",
     // It applies the user's decisions to finished results.
-    "search/sweep/acceptance.rs",
+    "search/src/sweep/acceptance.rs",
 ];
 
 #[test]
 fn only_the_judge_excuses_a_failure() {
-    let folder = root().join("crates/workbench/src");
+    let folder = root().join("crates");
     let (mut inside, mut outside) = (0, Vec::new());
-    for path in sources(&folder) {
+    for path in sources_of(&["verdict", "search"]) {
         let name = path.strip_prefix(&folder).expect("it is below its folder").to_string_lossy();
         // A stored history without cases has no rulings, so its checker makes them.
         if name.ends_with("without_cases.rs") || name.ends_with("tests.rs") {

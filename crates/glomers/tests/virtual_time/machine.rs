@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::net::UnixDatagram;
 use std::time::UNIX_EPOCH;
 
-use glomers_workbench::plan::{Date, Plan};
+use glomers_plan::{Date, Plan};
 use serde_json::Value;
 
 use crate::support::requirements::is_installed;

@@ -5,7 +5,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use glomers_workbench::search::sweep::GENERATION;
+use glomers_search::sweep::GENERATION;
 
 use crate::support::requirements::{is_installed, ran_in_own_process, skip};
 use crate::support::{Ended, Sandbox, has_virtual_time, program, workbench_program};

@@ -1,7 +1,7 @@
-//! The [log](crate::internal::call_log) of a program's calls. Without a supervisor it is empty.
+//! The [log](crate::call_log) of a program's calls. Without a supervisor it is empty.
 
 use super::Process;
-use crate::internal::call_log::LoggedCall;
+use crate::call_log::LoggedCall;
 
 impl Process {
     /// Removes the logged calls, and returns them in order.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use super::Process;
-use crate::internal::data_files::{DiscardedFile, RecoveredFile};
+use crate::data_files::{DiscardedFile, RecoveredFile};
 
 impl Process {
     /// The files that it has recovered so far, in no particular order.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::Process;
-use crate::internal::host::Miss;
+use crate::host::Miss;
 use crate::net::ConnectionId;
 
 impl Process {

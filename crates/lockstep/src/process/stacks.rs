@@ -1,8 +1,8 @@
-//! The [stacks](crate::internal::frames) of a program's threads. Without a supervisor there are
+//! The [stacks](crate::frames) of a program's threads. Without a supervisor there are
 //! none.
 
 use super::Process;
-use crate::internal::frames::Senders;
+use crate::frames::Senders;
 
 impl Process {
     /// From now on, reads the stack of each thread that sends a request or stalls. The run is the

@@ -1,7 +1,7 @@
-//! The [stalls](crate::internal::stalls) of a program. Without a supervisor there are none.
+//! The [stalls](crate::stalls) of a program. Without a supervisor there are none.
 
 use super::Process;
-use crate::internal::stalls::{Restriction, Search, Site, Stall, StallId};
+use crate::stalls::{Restriction, Search, Site, Stall, StallId};
 
 impl Process {
     /// The new calls of a [`Search::Census`], each with the number of equal ones before it.

@@ -9,8 +9,8 @@ use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 use std::{fmt, thread};
 
-use glomers_lockstep::internal::folders::{Folders, SystemFolders};
-use glomers_lockstep::internal::fork_lock::spawn;
+use glomers_lockstep::folders::{Folders, SystemFolders};
+use glomers_lockstep::fork_lock::spawn;
 use glomers_lockstep::net::Network;
 use glomers_lockstep::{Machine, Notice, Program};
 use nix::sys::signal::{Signal, killpg};

@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::Path;
 
-use glomers_lockstep::internal::frames::Frame;
+use glomers_lockstep::frames::Frame;
 use glomers_lockstep::net::SocketEvent;
 use glomers_lockstep::{Output, Process, Program};
 

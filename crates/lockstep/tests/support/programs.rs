@@ -7,7 +7,7 @@ use std::process::{Command, Output, Stdio};
 use std::sync::{Arc, LazyLock, Mutex, OnceLock};
 
 use glomers_lockstep::Program;
-use glomers_lockstep::internal::fork_lock::spawn;
+use glomers_lockstep::fork_lock::spawn;
 use tempfile::TempDir;
 
 use crate::requirements::{is_installed_with, ran_in_own_process_with};

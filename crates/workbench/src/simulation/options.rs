@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use glomers_check::{AvailabilityGoal, Mode};
+use glomers_plan::{FaultScript, KillStorage, Plan, Schedule, numbered_nodes};
+use glomers_run::replay::Replay;
+use glomers_workloads::Definition;
 use glomers_world::{LatencyDistribution, LinkOrder};
 
 use super::Simulation;
-use crate::plan::{FaultScript, KillStorage, Plan, Schedule, numbered_nodes};
-use crate::run::replay::Replay;
-use crate::workloads::{self, Definition};
 
 impl Simulation {
     /// A test with this workload. The schedule comes from `GLOMERS_SCHEDULE`, and is random by
@@ -23,17 +23,19 @@ impl Simulation {
 
     /// A test with a workload of your own; see [`workloads`].
     pub fn of(workload: &'static Definition) -> Self {
-        workloads::add(workload);
+        glomers_workloads::add(workload);
         Self::new(workload.name)
     }
 
-    /// A test with the workload that a file describes; see [`workloads::file`].
+    /// A test with the workload that a file describes; see [`glomers_workloads::file`].
     ///
     /// # Panics
     /// If the text is not a valid workload. The message lists all errors.
     #[track_caller]
     pub fn of_file(text: &str) -> Self {
-        Self::of_plan(workloads::file::plan(text, 0).unwrap_or_else(|error| panic!("{error}")))
+        Self::of_plan(
+            glomers_workloads::file::plan(text, 0).unwrap_or_else(|error| panic!("{error}")),
+        )
     }
 
     /// The test that a replay describes, such as [`Outcome::replay`](crate::Outcome::replay) or the
@@ -108,14 +110,14 @@ impl Simulation {
     }
 
     /// The faults to inject, by name, and the mean pause between two of their actions.
-    /// [`crate::run::nemeses::all`] names them all.
+    /// [`glomers_run::nemeses::all`] names them all.
     pub fn nemesis(mut self, faults: &[&str], interval: Duration) -> Self {
         self.plan.nemesis = faults.iter().map(|&name| name.to_owned()).collect();
         self.plan.nemesis_interval = interval;
         self
     }
 
-    /// Faults at given times, in the language that [`crate::plan::script`] describes. They
+    /// Faults at given times, in the language that [`glomers_plan::script`] describes. They
     /// are injected in addition to the random ones.
     pub fn nemesis_script(mut self, script: &str) -> Self {
         self.plan.nemesis_script = Some(FaultScript::from_text(script));

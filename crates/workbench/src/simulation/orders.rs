@@ -1,10 +1,10 @@
 //! A simulated test in every order in which its messages can arrive.
 
 use glomers_node::{Node, Router};
+use glomers_search::executor::Executor;
+use glomers_search::exhaustive::{self, Bounds, Orders};
 
 use super::{Simulation, in_process, or_panic};
-use crate::executor::Executor;
-use crate::search::exhaustive::{self, Bounds, Orders};
 
 impl Simulation {
     /// Runs the test in every order in which its messages can arrive; see [`exhaustive`]. The seed

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use glomers_check::{Finding, Operation, Validity, Value};
+use glomers_diagnosis::trail::Trail;
+use glomers_run::replay::Replay;
+use glomers_verdict::perf::Latencies;
+use glomers_verdict::{Failure, Warning};
 
 #[cfg(doc)]
 use super::Simulation;
-use crate::diagnosis::trail::Trail;
-use crate::run::replay::Replay;
-use crate::verdict::perf::Latencies;
-use crate::verdict::{self, Failure, Warning};
 
 /// The result of a simulated test.
 #[derive(Debug)]
@@ -82,7 +82,7 @@ impl Outcome {
     #[track_caller]
     pub fn figure(&self, path: &str) -> Option<f64> {
         match path.parse() {
-            Ok(metric) => verdict::figure(&metric, &self.results, &self.latencies),
+            Ok(metric) => glomers_verdict::figure(&metric, &self.results, &self.latencies),
             Err(reason) => panic!("{path:?} is not a metric: {reason}"),
         }
     }

@@ -170,6 +170,6 @@ fn the_runs_of_a_sweep_change_only_with_its_generation() {
     let hash = report.results().iter().fold(0, |hash, run| hash ^ run.trace_hash);
     insta::assert_snapshot!(format!(
         "generation {}: {hash:016x}",
-        crate::search::sweep::GENERATION
+        glomers_search::sweep::GENERATION
     ));
 }

@@ -4,11 +4,11 @@ use std::time::{Duration, SystemTime};
 
 use glomers_check::{Mode, Operation, OperationKind};
 use glomers_node::{ErrorCode, Node, Router, RpcError, messages};
+use glomers_plan::{Date, FaultScript, Plan, numbered_nodes};
+use glomers_run::cluster::Hosting;
+use glomers_run::{CheckedPlan, nemeses};
+use glomers_search::executor::{Executor, Job};
 use glomers_workbench::Simulation;
-use glomers_workbench::executor::{Executor, Job};
-use glomers_workbench::plan::{Date, FaultScript, Plan, numbered_nodes};
-use glomers_workbench::run::cluster::Hosting;
-use glomers_workbench::run::{CheckedPlan, nemeses};
 use glomers_world::journal::{Entry, JournalReader};
 use serde::{Deserialize, Serialize};
 

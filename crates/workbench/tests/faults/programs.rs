@@ -6,14 +6,14 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use glomers_check::{Mode, OperationKind, Validity};
-use glomers_lockstep::internal::fork_lock;
-use glomers_workbench::executor::{Executor, Finished, Job};
-use glomers_workbench::plan::{Date, FaultScript, KillStorage, Plan, numbered_nodes};
-use glomers_workbench::regressions::Regression;
-use glomers_workbench::run::cluster::Hosting;
-use glomers_workbench::run::replay::Replay;
-use glomers_workbench::run::{CheckedPlan, Ending};
-use glomers_workbench::verdict::Conclusion;
+use glomers_lockstep::fork_lock;
+use glomers_plan::{Date, FaultScript, KillStorage, Plan, numbered_nodes};
+use glomers_run::cluster::Hosting;
+use glomers_run::replay::Replay;
+use glomers_run::{CheckedPlan, Ending};
+use glomers_search::executor::{Executor, Finished, Job};
+use glomers_search::regressions::Regression;
+use glomers_verdict::Conclusion;
 use glomers_world::{Deviation, ProcessSpec};
 use tempfile::TempDir;
 

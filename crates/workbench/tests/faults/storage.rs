@@ -68,7 +68,7 @@ impl Keeper {
 
 #[test]
 fn a_kill_loses_the_storage_that_the_plan_specifies() {
-    use glomers_workbench::plan::KillStorage::{Kept, Lost, Torn, UnsyncedLost};
+    use glomers_plan::KillStorage::{Kept, Lost, Torn, UnsyncedLost};
     for (left, syncs, expected) in [
         (Kept, false, Validity::Valid),
         (UnsyncedLost, true, Validity::Valid),

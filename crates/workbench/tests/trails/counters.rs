@@ -4,9 +4,9 @@ use std::cell::Cell;
 use std::time::Duration;
 
 use glomers_check::Validity;
+use glomers_diagnosis::EvidenceKind;
 use glomers_node::{Node, Router, RpcError, messages};
 use glomers_workbench::Simulation;
-use glomers_workbench::diagnosis::EvidenceKind;
 
 use super::{explained, plan, run, run_plan};
 

@@ -9,11 +9,11 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use glomers_check::{Finding, Value};
+use glomers_diagnosis::trail::CarriedValue;
+use glomers_diagnosis::{Claim, ClientValue, EvidenceKind};
 use glomers_protocol::{NodeId, RESERVED_KEYS};
-use glomers_workbench::diagnosis::trail::CarriedValue;
-use glomers_workbench::diagnosis::{self, Claim, ClientValue, EvidenceKind};
+use glomers_trace::{EventKind, Message, VectorClocks};
 use glomers_workbench::simulation::records;
-use glomers_workbench::trace::{self, EventKind, Message, VectorClocks};
 use glomers_world::journal::{Entry, Record};
 use serde_json::{Map, Value as Json, json};
 
@@ -37,10 +37,11 @@ enum Encoding {
 pub(crate) fn assert_no_false_claim(journal: &[u8], finding: &Finding) {
     use Encoding::{Base64, CommaSeparated, Mixed, Positional, Renamed};
     let plain: Vec<Record> = records(journal).collect();
-    let diagnose =
-        |journal: &[Record]| diagnosis::trail_of_finding(|| journal.iter().cloned(), finding);
+    let diagnose = |journal: &[Record]| {
+        glomers_diagnosis::trail_of_finding(|| journal.iter().cloned(), finding)
+    };
     let Some(original) = diagnose(&plain) else { return };
-    let messages: Vec<_> = trace::messages(plain.iter().cloned()).collect();
+    let messages: Vec<_> = glomers_trace::messages(plain.iter().cloned()).collect();
     let messages: BTreeMap<u64, &Message> =
         messages.iter().map(|message| (message.number, &**message)).collect();
     for claim in original.claims() {
@@ -158,7 +159,6 @@ fn is_true(claim: &Claim, plain: &[Record], messages: &BTreeMap<u64, &Message>) 
             is_meant && !except.contains(&message.number) && holds(message, value)
         }),
         Claim::Unreachable { from, to, period } => !happens_before(plain, from, to, period),
-        unknown => panic!("this test can't verify {unknown:?}"),
     }
 }
 
@@ -191,8 +191,8 @@ fn holds(part: &Json, wanted: &ClientValue) -> bool {
 /// Whether an event of `from` happened before one of `to` within a period, by vector clocks.
 fn happens_before(plain: &[Record], from: &NodeId, to: &NodeId, period: &Range<u64>) -> bool {
     let (mut clocks, mut before) = (VectorClocks::default(), 0);
-    let events =
-        trace::read(plain.iter().cloned()).take_while(|event| event.position.sequence < period.end);
+    let events = glomers_trace::read(plain.iter().cloned())
+        .take_while(|event| event.position.sequence < period.end);
     // A node that is killed never sees the messages that it had not read.
     let mut unread = Vec::new();
     let events: Vec<_> = events.collect();

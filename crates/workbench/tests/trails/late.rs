@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use glomers_diagnosis::EvidenceKind;
 use glomers_node::{Node, Router, RpcError, messages};
 use glomers_workbench::Simulation;
-use glomers_workbench::diagnosis::EvidenceKind;
 use glomers_world::LatencyDistribution;
 
 use super::{explained, run};

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
+use glomers_diagnosis::EvidenceKind;
 use glomers_node::{ErrorCode, Node, NodeId, Router, RpcError, messages};
-use glomers_workbench::diagnosis::EvidenceKind;
 use glomers_workbench::{LatencyDistribution, Outcome, Simulation};
 
 use super::explained;

@@ -3,8 +3,8 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
+use glomers_diagnosis::EvidenceKind;
 use glomers_node::{Node, NodeId, Router, RpcError, messages};
-use glomers_workbench::diagnosis::EvidenceKind;
 
 use super::{explained, plan, run, run_plan};
 

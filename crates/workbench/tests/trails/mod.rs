@@ -23,9 +23,9 @@ mod transactions;
 use std::time::Duration;
 
 use glomers_check::Validity;
+use glomers_diagnosis::EvidenceKind;
 use glomers_node::{Node, Router};
-use glomers_workbench::diagnosis::EvidenceKind;
-use glomers_workbench::plan::{Plan, numbered_nodes};
+use glomers_plan::{Plan, numbered_nodes};
 use glomers_workbench::{Outcome, Simulation};
 
 /// Runs these operations and faults on three nodes.

@@ -4,8 +4,8 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use glomers_diagnosis::EvidenceKind;
 use glomers_node::{ErrorCode, Node, NodeId, Router, RpcError, messages};
-use glomers_workbench::diagnosis::EvidenceKind;
 
 use super::{explained, run};
 

@@ -4,9 +4,9 @@ use std::cell::Cell;
 use std::time::Duration;
 
 use glomers_check::AvailabilityGoal;
+use glomers_diagnosis::EvidenceKind;
 use glomers_node::{Node, NodeId, Router, RpcError, messages};
 use glomers_workbench::Outcome;
-use glomers_workbench::diagnosis::EvidenceKind;
 
 use super::{explained, plan, run_plan};
 

@@ -5,14 +5,14 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_check::Mode;
+use glomers_diagnosis::EvidenceKind;
+use glomers_diagnosis::trail::Trail;
 use glomers_node::{Node, NodeId, Router, RpcError, messages};
+use glomers_run::cluster::Hosting;
+use glomers_run::replay::Replay;
+use glomers_search::executor::{Executor, Job};
+use glomers_search::run_experiment;
 use glomers_workbench::Simulation;
-use glomers_workbench::diagnosis::EvidenceKind;
-use glomers_workbench::diagnosis::trail::Trail;
-use glomers_workbench::executor::{Executor, Job};
-use glomers_workbench::run::cluster::Hosting;
-use glomers_workbench::run::replay::Replay;
-use glomers_workbench::search::run_experiment;
 use glomers_workbench::simulation::records;
 use glomers_world::Journal;
 

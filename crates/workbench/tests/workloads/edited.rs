@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use glomers_node::{Node, RawValue, Router, RpcError, messages};
-use glomers_workbench::plan::{Plan, WorkloadFile};
-use glomers_workbench::run::replay::Replay;
-use glomers_workbench::{Simulation, workloads};
+use glomers_plan::{Plan, WorkloadFile};
+use glomers_run::replay::Replay;
+use glomers_workbench::Simulation;
 
 const FILE: &str = r#"
 name = "accounts"
@@ -71,7 +71,7 @@ fn replay(plan: &Plan, lines: &str) -> String {
 #[test]
 fn an_operation_is_executed_or_rejected_with_the_valid_forms() {
     let own = Plan { workload_file: Some(WorkloadFile::new(FILE)), ..Plan::new("accounts", 1) };
-    let plans = workloads::names().map(|name| Plan::new(name, 1)).chain([own]);
+    let plans = glomers_workloads::names().map(|name| Plan::new(name, 1)).chain([own]);
     for plan in plans {
         let mut accepted = String::new();
         let mut known = BTreeSet::new();
@@ -107,7 +107,7 @@ fn every_generated_operation_can_be_replayed() {
         ("kafka", "sub-via", "subscribe"),
         ("lin-kv", "deletes", "0.5"),
     ];
-    let plain = workloads::names().map(|name| (name, None));
+    let plain = glomers_workloads::names().map(|name| (name, None));
     for (name, setting) in
         plain.chain(settings.map(|(name, setting, value)| (name, Some((setting, value)))))
     {

@@ -217,7 +217,7 @@ fn a_log_that_rejects_nearly_everything_has_no_verdict() {
     let outcome = run(&busy("kafka", 7), Behavior::RefusesMost);
     assert_eq!(outcome.validity, Validity::Unknown, "{}", outcome.sentence);
     assert_eq!(outcome.headline.and_then(|it| it.kind).as_deref(), Some("mostly-refused"));
-    let names_the_error = |warning: &glomers_workbench::verdict::Warning| {
+    let names_the_error = |warning: &glomers_verdict::Warning| {
         warning.sentence.contains("error 22 (precondition-failed)")
     };
     assert!(outcome.warnings.iter().any(names_the_error), "{:?}", outcome.warnings);

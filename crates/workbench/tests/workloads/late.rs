@@ -6,15 +6,16 @@ use std::time::Duration;
 
 use glomers_check::Mode;
 use glomers_node::{Node, Router, RpcError, Time, messages};
+use glomers_plan::{Plan, numbered_nodes};
+use glomers_run::CheckedPlan;
+use glomers_run::cluster::Hosting;
+use glomers_run::replay::Replay;
+use glomers_search::executor::{Executor, Job};
+use glomers_search::shrink::{Shrinker, TriedRun};
+use glomers_search::sweep::campaign::Campaign;
+use glomers_search::sweep::limits::Limits;
+use glomers_search::sweep::{SeedResult, Swarm, Verdict};
 use glomers_workbench::Simulation;
-use glomers_workbench::executor::{Executor, Job};
-use glomers_workbench::internal::{Campaign, Limits};
-use glomers_workbench::plan::{Plan, numbered_nodes};
-use glomers_workbench::run::CheckedPlan;
-use glomers_workbench::run::cluster::Hosting;
-use glomers_workbench::run::replay::Replay;
-use glomers_workbench::search::shrink::{Shrinker, TriedRun};
-use glomers_workbench::search::sweep::{SeedResult, Swarm, Verdict};
 
 messages! {
     "add" struct Add { element: u64 } => "add_ok" struct AddOk {};

@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime};
 
 use glomers_check::Validity;
 use glomers_node::{Node, NodeId, Router, RpcError, Time, messages};
-use glomers_workbench::run::nemeses::ADVERSARY;
+use glomers_run::nemeses::ADVERSARY;
 use glomers_workbench::{LatencyDistribution, Simulation};
 
 const TICK: Duration = Duration::from_millis(50);

@@ -7,8 +7,8 @@ use std::time::Duration;
 use glomers_check::{Mode, Process, Validity};
 use glomers_node::services::{Cas, CasOk, Read, ReadOk, Write, WriteOk};
 use glomers_node::{ErrorCode, Node, Router, RpcError, Time};
-use glomers_workbench::run::nemeses::ADVERSARY;
-use glomers_workbench::search::sweep::Verdict;
+use glomers_run::nemeses::ADVERSARY;
+use glomers_search::sweep::Verdict;
 use glomers_workbench::{Outcome, Simulation};
 
 use super::{busy, kinds};

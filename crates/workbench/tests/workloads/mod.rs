@@ -4,6 +4,7 @@
 
 mod counters;
 mod edited;
+mod files;
 mod kafka;
 mod late;
 mod leases;
@@ -20,7 +21,7 @@ mod warnings;
 use std::time::Duration;
 
 use glomers_check::Validity;
-use glomers_workbench::verdict::{Failure, WarningKind};
+use glomers_verdict::{Failure, WarningKind};
 use glomers_workbench::{Outcome, Simulation};
 
 /// A short, busy test.

@@ -6,14 +6,15 @@ use std::time::Duration;
 
 use glomers_check::{Mode, Validity};
 use glomers_node::{ErrorCode, Node, Router, RpcError, messages};
-use glomers_workbench::executor::{Executor, Job};
-use glomers_workbench::internal::{Campaign, Limits};
-use glomers_workbench::plan::{Plan, numbered_nodes};
-use glomers_workbench::regressions::{Calibration, Regression};
-use glomers_workbench::run::cluster::Hosting;
-use glomers_workbench::run::replay::Replay;
-use glomers_workbench::run::{CheckedPlan, nemeses};
-use glomers_workbench::search::sweep::Swarm;
+use glomers_plan::{Plan, numbered_nodes};
+use glomers_run::cluster::Hosting;
+use glomers_run::replay::Replay;
+use glomers_run::{CheckedPlan, nemeses};
+use glomers_search::executor::{Executor, Job};
+use glomers_search::regressions::{Calibration, Regression};
+use glomers_search::sweep::Swarm;
+use glomers_search::sweep::campaign::Campaign;
+use glomers_search::sweep::limits::Limits;
 
 messages! {
     "echo" struct Echo { echo: String } => "echo_ok" struct EchoOk { echo: String };

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use glomers_node::{Node, NodeId, RawValue, Router, RpcError, assert_always, messages};
-use glomers_workbench::plan::Schedule;
-use glomers_workbench::search::exhaustive::Bounds;
+use glomers_plan::Schedule;
+use glomers_search::exhaustive::Bounds;
 use glomers_workbench::{LatencyDistribution, Simulation};
 
 messages! {

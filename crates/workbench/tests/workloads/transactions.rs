@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use glomers_check::Validity;
 use glomers_node::{Node, Router, RpcError, messages};
-use glomers_workbench::verdict::WarningKind;
+use glomers_verdict::WarningKind;
 use glomers_workbench::{Outcome, Simulation};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use glomers_check::{Mode, OperationKind, Validity};
 use glomers_node::{ErrorCode, Node, NodeId, Router, RpcError, messages};
-use glomers_workbench::verdict::WarningKind;
+use glomers_verdict::WarningKind;
 use glomers_workbench::{Outcome, Simulation};
 use serde::{Deserialize, Serialize};
 

@@ -6,9 +6,8 @@
 //! the node sends to a peer (it knows its name by then), and replies to its own requests never
 //! wait.
 
-use glomers_protocol::Body as _;
 use glomers_protocol::init::InitOk;
-use glomers_protocol::internal::message_type;
+use glomers_protocol::{Body as _, message_type};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 

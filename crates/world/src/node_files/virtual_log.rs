@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 use std::path::PathBuf;
 
-use glomers_lockstep::internal::losses::Loss;
+use glomers_lockstep::losses::Loss;
 use glomers_node::Time;
 use memchr::memchr;
 

@@ -4,8 +4,7 @@ use std::fmt;
 
 use glomers_node::{NodeId, Time};
 use glomers_protocol::Envelope;
-use glomers_protocol::internal::node_or_host;
-use glomers_protocol::text::excerpt;
+use glomers_protocol::text::{excerpt, node_or_host};
 
 use super::logged_error::{ELLIPSIS, LoggedError};
 use crate::ids::HostIndex;

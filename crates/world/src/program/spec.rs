@@ -4,7 +4,7 @@ use std::io;
 use std::path::PathBuf;
 
 use glomers_lockstep::StartError;
-use glomers_lockstep::internal::folders::Folders;
+use glomers_lockstep::folders::Folders;
 use glomers_node::{NodeId, Random};
 use thiserror::Error;
 

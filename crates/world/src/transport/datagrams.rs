@@ -6,7 +6,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_lockstep::Process;
-use glomers_lockstep::internal::frames::Frame;
+use glomers_lockstep::frames::Frame;
 use glomers_lockstep::net::{self, DatagramError};
 
 use super::machines::MachineIndex;

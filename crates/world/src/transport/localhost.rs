@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 use glomers_lockstep::Process;
-use glomers_lockstep::internal::host::Miss;
+use glomers_lockstep::host::Miss;
 use glomers_lockstep::net::{ConnectionError, ConnectionId, Datagram, Port, ServedPorts};
 use glomers_node::NodeId;
 use glomers_protocol::text::list;

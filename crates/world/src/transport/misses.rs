@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use glomers_lockstep::internal::host::Miss;
+use glomers_lockstep::host::Miss;
 use glomers_lockstep::net::Port;
 use glomers_node::{NodeId, Time};
 

@@ -3,7 +3,7 @@
 use std::net::SocketAddrV4;
 use std::time::Duration;
 
-use glomers_lockstep::internal::frames::Frame;
+use glomers_lockstep::frames::Frame;
 use glomers_lockstep::net::{ConnectionId, SocketEvent};
 use xxhash_rust::xxh3::xxh3_64;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use glomers_lockstep::internal::data_files::{DiscardedFile, RecoveredFile};
+use glomers_lockstep::data_files::{DiscardedFile, RecoveredFile};
 use glomers_lockstep::{Process, Program, SyncMode};
 
 use crate::host::{Engine, Host};

@@ -5,7 +5,7 @@ use std::io;
 use std::net::SocketAddrV4;
 
 use glomers_lockstep::Process;
-use glomers_lockstep::internal::host::Miss;
+use glomers_lockstep::host::Miss;
 use glomers_lockstep::net::Network;
 use glomers_node::sans_io::CrashLoss;
 use glomers_node::{NodeId, Time};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
-use glomers_lockstep::internal::stalls::{Stall, Stalling};
+use glomers_lockstep::stalls::{Stall, Stalling};
 use glomers_node::sans_io::{CrashLoss, Report};
 use glomers_node::{NodeId, Time};
 

@@ -1,6 +1,6 @@
 //! Stalls of single threads in the nodes and servers that run in lock step.
 
-use glomers_lockstep::internal::stalls::{Restriction, Search, Site, Stall, StallId, Stalling};
+use glomers_lockstep::stalls::{Restriction, Search, Site, Stall, StallId, Stalling};
 
 use super::World;
 use crate::ids::HostIndex;

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use glomers_lockstep::internal::fork_lock;
+use glomers_lockstep::fork_lock;
 use glomers_node::sans_io::CrashLoss;
 use glomers_node::{NodeId, Time};
 use glomers_world::{

@@ -1,9 +1,8 @@
 //! The stacks of senders, by the records of the journal.
 
 use glomers_node::Time;
-use glomers_world::internal::Stacks;
 use glomers_world::journal::{Entry, Extension, JournalReader};
-use glomers_world::{ConnectionEvent, DatagramEvent, Side};
+use glomers_world::{ConnectionEvent, DatagramEvent, Side, Stacks};
 
 use super::machines::Machines;
 use crate::cluster::in_lockstep;

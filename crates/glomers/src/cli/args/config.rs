@@ -34,7 +34,7 @@ use super::sources::{Entry, Source, Sources};
 use crate::cli::error::{CliError, ConfigError};
 
 /// The file's name. The search starts in the working directory and continues in its ancestors.
-const NAME: &str = glomers_workbench::internal::CONFIG_FILE;
+const NAME: &str = glomers_plan::project::CONFIG_FILE;
 /// The commands that take options from profiles.
 const COMMANDS: [&str; 3] = ["test", "sweep", "challenge"];
 /// The profile that always applies.

@@ -1,7 +1,7 @@
 //! Tells a search which parts of its plan the user has decided.
 
-use glomers_workbench::internal::Limits;
-use glomers_workbench::search::sweep::Swarm;
+use glomers_search::sweep::Swarm;
+use glomers_search::sweep::limits::Limits;
 
 use super::sources::Sources;
 

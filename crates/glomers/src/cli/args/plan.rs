@@ -9,13 +9,16 @@ use std::time::Duration;
 
 use clap::{Args, Parser, ValueEnum};
 use glomers_check::AvailabilityGoal;
-use glomers_protocol::NodeId;
-use glomers_workbench::internal::{TEST, fit_time_limit};
-use glomers_workbench::plan::expectation::Expectation;
-use glomers_workbench::plan::{
+use glomers_plan::cluster_file::TEST;
+use glomers_plan::expectation::Expectation;
+use glomers_plan::script::length::fit_time_limit;
+use glomers_plan::{
     ClusterFile, Concurrency, Date, FaultScript, KillStorage, Plan, Schedule, numbered_nodes,
 };
-use glomers_workbench::run::{CheckedPlan, PlanError, nemeses};
+use glomers_platform::system::HAS_PROCESSES;
+use glomers_protocol::NodeId;
+use glomers_run::{CheckedPlan, PlanError, nemeses};
+use glomers_workloads::challenges;
 use glomers_world::{Latency, LatencyDistribution, LinkOrder};
 
 use self::registered::RegisteredArguments;
@@ -25,8 +28,6 @@ use super::sources::Sources;
 use super::workload::WorkloadArguments;
 use super::{limits, values};
 use crate::cli::error::CliError;
-use crate::course::challenges;
-use crate::platform::system::HAS_PROCESSES;
 
 /// Turns off the default faults of a sweep.
 const NO_FAULTS: &str = "none";

@@ -7,9 +7,11 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use clap::Args;
+use glomers_plan::ClusterFile;
+use glomers_platform::{shell, system};
 use glomers_protocol::text::escape;
-use glomers_workbench::plan::ClusterFile;
-use glomers_world::internal::behind_shim;
+use glomers_store::run_directory::manifest::NodeProgram;
+use glomers_world::behind_shim;
 
 pub(super) use self::source::missing_advice;
 use self::stale::Stale;
@@ -17,9 +19,6 @@ use super::sources::warn;
 use crate::cli::error::CliError;
 use crate::cli::{bundled, cluster};
 use crate::course::new::is_unchanged_solution;
-use crate::platform::system;
-use crate::store::run_directory::manifest::NodeProgram;
-use crate::text::shell;
 
 /// The program of a test.
 #[derive(Debug, Args)]

@@ -4,16 +4,15 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use glomers_check::Validity;
+use glomers_platform::{shell, system};
 use glomers_protocol::text::count;
+use glomers_store::Store;
+use glomers_store::summary::State;
 
 use super::path_as_text;
 use super::sources::Sources;
 use super::words::PathKind;
 use crate::cli::error::CliError;
-use crate::platform::system;
-use crate::store::Store;
-use crate::store::summary::State;
-use crate::text::shell;
 
 /// The run that a command reads.
 #[derive(Debug, Args)]

@@ -4,13 +4,13 @@ use std::path::PathBuf;
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command, FromArgMatches};
-use glomers_check::internal::CompactSort;
-use glomers_workbench::plan::Date;
+use glomers_check::CompactSort;
+use glomers_plan::Date;
+use glomers_platform::shell;
 
 use super::store::{DEFAULT_STORE, LimitArguments};
 use crate::cli::error::CliError;
 use crate::cli::terminal::output;
-use crate::text::shell;
 
 /// The name of the positional argument that follows `--`.
 pub(super) const NODE_ARGUMENTS: &str = "arguments";

@@ -4,9 +4,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use glomers_store::retention::Retention;
 
 use super::values;
-use crate::store::retention::Retention;
 
 /// The default directory for runs.
 pub(crate) const DEFAULT_STORE: &str = "store";

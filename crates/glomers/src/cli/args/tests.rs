@@ -1,9 +1,10 @@
 use std::fs;
 
+use glomers_platform::shell;
+use glomers_store::run_directory::files;
+
 use super::*;
 use crate::cli::commands::definition;
-use crate::store::run_directory::files;
-use crate::text::shell;
 
 /// A directory with a program, a subdirectory, and a store with one run.
 struct Project(tempfile::TempDir);

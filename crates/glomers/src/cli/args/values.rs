@@ -7,10 +7,10 @@ use std::time::Duration;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, Command};
 use glomers_check::{AvailabilityGoal, Value};
-use glomers_workbench::plan::span::Span;
-use glomers_workbench::plan::{Date, DateError, KillStorage, span};
-
-use crate::platform::clock;
+use glomers_plan::{Date, DateError, KillStorage};
+use glomers_platform::clock;
+use glomers_text::span;
+use glomers_text::span::Span;
 
 /// A time in seconds unless it has a unit.
 pub(crate) fn seconds(text: &str) -> Result<Duration, String> {

@@ -16,17 +16,16 @@ mod subject;
 use std::path::Path;
 
 use clap::{Command, ValueEnum};
-use glomers_workbench::plan::document::most_alike;
-use glomers_workbench::workloads;
+use glomers_plan::document::most_alike;
+use glomers_platform::shell;
+use glomers_store::run_directory::files;
+use glomers_workloads::challenges::Challenge;
 
 pub(crate) use self::names::{challenge, challenge_of_folder};
 pub(super) use self::subject::{add_default_cluster, add_official_options, require_subject};
 use super::sources::Sources;
 use crate::cli::error::CliError;
-use crate::course::challenges::Challenge;
 use crate::course::new::Language;
-use crate::store::run_directory::files;
-use crate::text::shell;
 
 /// The meaning of a bare word.
 #[derive(Debug, Clone, Copy)]
@@ -156,7 +155,7 @@ pub(super) fn read(sources: &mut Sources, argv: &[String]) -> Result<(), CliErro
 /// commands are left to clap.
 fn no_command(root: &Command, name: &str) -> Option<CliError> {
     let commands = root.get_subcommands().map(Command::get_name);
-    let names: Vec<&str> = workloads::names().collect();
+    let names: Vec<&str> = glomers_workloads::names().collect();
     let misspelled =
         most_alike(name, commands.chain(names.iter().copied())).and_then(names::workload);
     let meant = match Word::of(name) {

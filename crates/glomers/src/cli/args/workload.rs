@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use glomers_workbench::plan::{Plan, WorkloadFile};
-use glomers_workbench::workloads::{self, Definition};
+use glomers_plan::{Plan, WorkloadFile};
+use glomers_workloads::Definition;
 
 use super::values;
 use crate::cli::error::CliError;
@@ -19,7 +19,7 @@ pub(crate) struct WorkloadArguments {
         long,
         value_name = "NAME",
         default_value = "lin-kv",
-        value_parser = values::Name::new(workloads::names())
+        value_parser = values::Name::new(glomers_workloads::names())
     )]
     workload: String,
 
@@ -46,7 +46,7 @@ pub(crate) fn read(path: &Path) -> Result<(&'static Definition, String), CliErro
     let text = fs::read_to_string(path).map_err(|cause| {
         CliError::Arguments(format!("can't read --workload-file {shown}: {cause}."))
     })?;
-    let workload = workloads::file::read(&text).map_err(|error| {
+    let workload = glomers_workloads::file::read(&text).map_err(|error| {
         let mistakes = error.mistakes.iter().map(|mistake| format!("\n  {shown}, {mistake}"));
         CliError::Arguments(format!(
             "the workload file is invalid:{}\n`glomers doc workload-file` lists its keys.",

@@ -3,17 +3,18 @@
 use std::collections::BTreeSet;
 
 use clap::Args;
+use glomers_plan::cluster_file::accepted::Accepted;
+use glomers_platform::{atomic_file, shell};
 use glomers_protocol::text::{escape, list};
-use glomers_workbench::internal::{Accepted, CaseRow, CaseVerdict};
+use glomers_search::sweep::rows::CaseRow;
+use glomers_store::rows::LatestRows;
+use glomers_verdict::cases::CaseVerdict;
 
 use crate::cli::args::store::StoreArgument;
 use crate::cli::cluster::{accepted_path, read_accepted};
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
-use crate::platform::atomic_file;
-use crate::store::rows::LatestRows;
-use crate::text::shell;
 
 const HEADER: &str = "\
 # Failures that are harmless or known. `glomers accept` adds them.

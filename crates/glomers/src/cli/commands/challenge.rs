@@ -33,6 +33,9 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use glomers_check::Mode;
+use glomers_platform::{shell, signals};
+use glomers_store::run_directory::manifest::NodeProgram;
+use glomers_workloads::challenges::{self, Challenge, Sweep};
 use serde_json::Value;
 
 pub(super) use self::demo::DemoArguments;
@@ -53,11 +56,7 @@ use crate::cli::settings::Settings;
 use crate::cli::terminal::output;
 use crate::cli::terminal::results::RunResults;
 use crate::cli::terminal::verdict::{self, Detail, Format};
-use crate::course::challenges::{self, Challenge, Sweep};
 use crate::execution::Report;
-use crate::platform::signals;
-use crate::store::run_directory::manifest::NodeProgram;
-use crate::text::shell;
 
 /// The options of `glomers challenge`.
 #[derive(Debug, Args)]

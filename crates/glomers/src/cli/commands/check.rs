@@ -11,19 +11,18 @@ use clap::builder::{PossibleValue, PossibleValuesParser};
 use glomers_check::registry::{self, Entry};
 use glomers_check::txn::{Model, VersionOrders};
 use glomers_check::{Mode, Value};
-use glomers_workbench::workloads;
+use glomers_report::check::{Answer, Question, Source, function_names, report};
+use glomers_report::junit::Case;
 
 use self::layout::LayoutArguments;
 use self::trace::TraceArguments;
 use super::watched;
 use super::watched::Ended;
-use crate::check::{Answer, Question, Source, function_names, report};
 use crate::cli::args::{Sources, runs, values, workload};
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
 use crate::cli::terminal::verdict::Format;
-use crate::report::junit::Case;
 
 /// The options of `glomers check`.
 #[derive(Debug, Args)]
@@ -43,7 +42,7 @@ pub(crate) struct CheckArguments {
         short,
         long,
         value_name = "NAME",
-        value_parser = PossibleValuesParser::new(workloads::names())
+        value_parser = PossibleValuesParser::new(glomers_workloads::names())
     )]
     workload: Option<String>,
 
@@ -195,7 +194,7 @@ impl CheckArguments {
         self.require_use_of_options()?;
         let workload = match (&self.workload_file, &self.workload) {
             (Some(path), _) => Some(workload::read(path)?.0),
-            (None, name) => name.as_deref().and_then(workloads::find),
+            (None, name) => name.as_deref().and_then(glomers_workloads::find),
         };
         Ok(Question {
             workload,

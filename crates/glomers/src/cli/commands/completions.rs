@@ -5,11 +5,11 @@ use std::{fs, io};
 
 use clap::{Args, Command};
 use clap_complete::Shell;
+use glomers_platform::atomic_file;
 
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
-use crate::platform::atomic_file;
 
 /// The options of `glomers completions`.
 #[derive(Debug, Args)]

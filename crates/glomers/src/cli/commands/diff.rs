@@ -7,9 +7,9 @@ use std::path::PathBuf;
 use clap::Args;
 use glomers_check::Mode;
 use glomers_protocol::text::count;
-use glomers_workbench::executor::{ExecuteError, Executor, Finished, Job};
-use glomers_workbench::run::CheckedPlan;
-use glomers_workbench::run::replay::Replay;
+use glomers_run::CheckedPlan;
+use glomers_run::replay::Replay;
+use glomers_search::executor::{ExecuteError, Executor, Finished, Job};
 use glomers_world::Journal;
 
 use super::sweep::{is_interrupted, seed_range, warn_about_one_seed};
@@ -72,7 +72,10 @@ impl DiffArguments {
         let new = program::resolve(&self.new, &self.node.arguments)?;
         let executor = virtual_run::executor(&old, self.mode.or(Mode::Strict), self.jobs);
         let run = |seed, old: &Executor<'_>| {
-            compare([old, &old.with_nodes(&new)], &plan.clone().with_seed(seed))
+            compare(
+                [old, &old.with_nodes(&virtual_run::ProgramNodes(&new))],
+                &plan.clone().with_seed(seed),
+            )
         };
         let mut seeds = Vec::new();
         let compared = executor.for_each(self.seeds.clone(), run, |seed| {

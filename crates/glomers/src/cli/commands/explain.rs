@@ -4,15 +4,15 @@ use std::ffi::OsStr;
 
 use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{Arg, Args, Command};
-use glomers_workbench::workloads;
+use glomers_workloads::challenges;
 
 use super::challenge;
 use crate::cli::args::{Sources, values, words};
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
+use crate::course::explain;
 use crate::course::explain::{consistency, terms};
-use crate::course::{challenges, explain};
 
 /// The options of `glomers explain`.
 #[derive(Debug, Args)]
@@ -57,7 +57,7 @@ fn pages(topic: &str) -> Vec<String> {
 /// The listed topics.
 fn topics() -> Vec<PossibleValue> {
     let mut names: Vec<&str> = explain::topics().map(|(name, _)| name).collect();
-    for workload in workloads::names() {
+    for workload in glomers_workloads::names() {
         if !names.contains(&workload) {
             names.push(workload);
         }

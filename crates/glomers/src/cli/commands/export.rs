@@ -4,16 +4,15 @@ use std::io::{self, BufWriter, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use glomers_platform::{atomic_file, shell, system};
 use glomers_protocol::text::escape_lines;
+use glomers_report::export::{self, ExportError, Exported, Target, Tool};
+use glomers_store::run_directory::files;
 
 use crate::cli::args::runs::RunArgument;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
-use crate::export::{self, ExportError, Exported, Target, Tool};
-use crate::platform::{atomic_file, system};
-use crate::store::run_directory::files;
-use crate::text::shell;
 
 /// The options of `glomers export`.
 #[derive(Debug, Args)]

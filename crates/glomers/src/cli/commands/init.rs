@@ -9,9 +9,11 @@ use std::{env, fs, io};
 
 use clap::Args;
 use glomers_check::{Mode, Validity};
+use glomers_platform::{atomic_file, shell, system};
 use glomers_protocol::text::{count, escape, list};
-use glomers_workbench::internal::{COMMIT_ADVICE, ProbeError};
-use glomers_workbench::run::CheckedPlan;
+use glomers_run::CheckedPlan;
+use glomers_search::service::baseline::ProbeError;
+use glomers_search::service::rehearsal::COMMIT_ADVICE;
 
 use self::selection::{Failure, Outcome, Selection};
 use super::new::NewArguments;
@@ -25,9 +27,8 @@ use crate::cli::exit::ExitStatus;
 use crate::cli::settings::Settings;
 use crate::cli::terminal::output;
 use crate::cli::terminal::verdict::Format;
-use crate::platform::{atomic_file, system};
 use crate::project::init::{self, Draft, Files, Recipe};
-use crate::text::{shell, wrap};
+use crate::text::wrap;
 
 /// How many files of tests a message names.
 const MAX_LISTED: usize = 3;

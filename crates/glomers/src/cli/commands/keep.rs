@@ -6,16 +6,17 @@ use std::{fs, io};
 
 use clap::Args;
 use glomers_check::Mode;
+use glomers_platform::clock::Stopwatch;
+use glomers_platform::{atomic_file, shell};
 use glomers_protocol::text::{count, escape_lines};
-use glomers_workbench::executor::{ExecuteError, Executor, Finished};
-use glomers_workbench::internal::KeptFault;
-use glomers_workbench::plan::span::Span;
-use glomers_workbench::regressions::{
-    self, Calibration, FOLDER, fails, finding_titles, kept_failure,
-};
-use glomers_workbench::run::replay::Replay;
-use glomers_workbench::search::shrink::Size;
-use glomers_workbench::verdict::{Conclusion, Failure};
+use glomers_run::replay::Replay;
+use glomers_search::executor::{ExecuteError, Executor, Finished};
+use glomers_search::regressions::kept_fault::KeptFault;
+use glomers_search::regressions::{self, Calibration, FOLDER, fails, finding_titles, kept_failure};
+use glomers_search::shrink::Size;
+use glomers_store::run_directory::StoreError;
+use glomers_text::span::Span;
+use glomers_verdict::{Conclusion, Failure};
 
 use super::recorded::{RecordedArguments, not_reproduced, reproduce};
 use crate::cli::args::Sources;
@@ -26,10 +27,6 @@ use crate::cli::settings::Settings;
 use crate::cli::terminal::output;
 use crate::cli::terminal::search::RunProgress;
 use crate::execution::TestError;
-use crate::platform::atomic_file;
-use crate::platform::clock::Stopwatch;
-use crate::store::run_directory::StoreError;
-use crate::text::shell;
 
 /// A run with more operations than this should be shrunk before it is kept.
 const MANY_OPERATIONS: usize = 20;

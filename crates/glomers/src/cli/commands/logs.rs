@@ -7,18 +7,18 @@ use std::time::Duration;
 
 use anstyle::{AnsiColor, Style};
 use clap::Args;
+use glomers_platform::shell;
 use glomers_protocol::NodeId;
 use glomers_protocol::text::{escape, list};
-use glomers_workbench::internal::rows::{Mark, Row, RowKind};
+use glomers_store::run_directory::files;
+use glomers_store::run_directory::manifest::RunFile;
+use glomers_store::run_directory::timeline::Timeline;
+use glomers_trace::rows::{Mark, Row, RowKind};
 
 use crate::cli::args::values;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
-use crate::store::run_directory::files;
-use crate::store::run_directory::manifest::RunFile;
-use crate::store::run_directory::timeline::Timeline;
-use crate::text::shell;
 
 /// The colors of the hosts. Red is for faults.
 const COLORS: [AnsiColor; 5] =

@@ -3,8 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use glomers_platform::shell;
 use glomers_protocol::text::{count, escape};
-use glomers_workbench::internal::Acceptance;
+use glomers_search::sweep::acceptance::Acceptance;
+use glomers_store::sweep_file::shard::Shard;
+use glomers_store::sweep_file::{Collected, Header, list_ranges};
 
 use super::sweep::summary::{Seeds, Summary};
 use crate::cli::args::store::StoreArgument;
@@ -13,9 +16,6 @@ use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
 use crate::cli::terminal::verdict::Format;
-use crate::store::sweep_file::shard::Shard;
-use crate::store::sweep_file::{Collected, Header, list_ranges};
-use crate::text::shell;
 
 /// The options of `glomers merge`.
 #[derive(Debug, Args)]

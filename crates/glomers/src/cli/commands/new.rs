@@ -5,15 +5,15 @@ use std::{fs, io};
 
 use clap::Args;
 use clap::builder::PossibleValuesParser;
+use glomers_platform::shell;
+use glomers_workloads::challenges::{self, Challenge};
 
 use crate::cli::args::words;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
-use crate::course::challenges::{self, Challenge};
 use crate::course::new::cluster::{EXAMPLES, Example, SERVICE};
 use crate::course::new::{Language, Project, Source, WORKFLOW, has_solution, package_name};
-use crate::text::shell;
 
 /// The options of `glomers new`.
 #[derive(Debug, Args)]

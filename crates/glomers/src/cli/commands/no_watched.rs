@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use glomers_check::formats::LayoutOptions;
 use glomers_check::formats::otlp::Mapping;
+use glomers_report::check;
+use glomers_report::check::{Answer, Question, Watch};
 
-use crate::check;
-use crate::check::{Answer, Question, Watch};
 use crate::cli::error::CliError;
 
 pub(crate) struct Ended {

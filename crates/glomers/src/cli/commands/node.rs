@@ -6,10 +6,10 @@ use std::process::ExitCode;
 
 use clap::Args;
 use clap::builder::PossibleValuesParser;
+use glomers_store::run_directory::manifest::NodeProgram;
 
 use crate::cli::ExitStatus;
 use crate::execution::bundled::{self, NODES};
-use crate::store::run_directory::manifest::NodeProgram;
 
 /// Runs a bundled node, if this process was started as one. Called before anything else, because a
 /// node reads no `glomers.toml` and sets up its own logging.

@@ -9,15 +9,21 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use glomers_check::Operation;
+use glomers_plan::{ClusterFile, FaultScript};
+use glomers_platform::{shell, system};
 use glomers_protocol::text::{count, escape, escape_lines};
-use glomers_workbench::executor::{ExecuteError, Executor, Finished, Job};
-use glomers_workbench::internal::{judge_replay, with_triggers};
-use glomers_workbench::plan::{ClusterFile, FaultScript};
-use glomers_workbench::regressions::fails;
-use glomers_workbench::run::nemeses::script;
-use glomers_workbench::run::replay::Replay;
-use glomers_workbench::run::{CheckedPlan, PlanError};
-use glomers_workbench::verdict::Conclusion;
+use glomers_run::nemeses::script;
+use glomers_run::replay::Replay;
+use glomers_run::replay::triggers::with_triggers;
+use glomers_run::{CheckedPlan, PlanError};
+use glomers_search::executor::{ExecuteError, Executor, Finished, Job};
+use glomers_search::judge::judge_replay;
+use glomers_search::regressions::fails;
+use glomers_store::project::relocation::{Relocation, is_lost};
+use glomers_store::run_directory::journal::Journal;
+use glomers_store::run_directory::manifest::{NodeProgram, RunFile};
+use glomers_store::run_directory::{files, reading};
+use glomers_verdict::Conclusion;
 
 pub(super) use self::comparison::Original;
 use crate::cli::args::program::{self, NodeArguments};
@@ -28,12 +34,6 @@ use crate::cli::terminal::output;
 use crate::cli::terminal::search::RunProgress;
 use crate::cli::{bundled, cluster};
 use crate::execution::{Report, seeds};
-use crate::platform::system;
-use crate::store::project::relocation::{Relocation, is_lost};
-use crate::store::run_directory::journal::Journal;
-use crate::store::run_directory::manifest::{NodeProgram, RunFile};
-use crate::store::run_directory::{files, reading};
-use crate::text::shell;
 
 /// The replay file in the directory of a shrunk run.
 pub(super) const SHRUNK: &str = "shrunk.txt";

@@ -5,11 +5,13 @@ use std::fs;
 use std::path::Path;
 
 use glomers_check::Validity;
+use glomers_plan::{ClusterFile, Date};
+use glomers_platform::shell;
 use glomers_protocol::text::{count, escape, list};
-use glomers_workbench::internal::KeptFault;
-use glomers_workbench::plan::{ClusterFile, Date};
-use glomers_workbench::regressions::{self, FOLDER, Regression, RegressionResult};
-use glomers_workbench::verdict::Tally;
+use glomers_search::regressions::kept_fault::KeptFault;
+use glomers_search::regressions::{self, FOLDER, Regression, RegressionResult};
+use glomers_store::run_directory::files;
+use glomers_verdict::Tally;
 
 use super::recorded::{RecordedArguments, cannot_replay, reason_to_differ, record_with_progress};
 use crate::cli::args::Sources;
@@ -20,8 +22,6 @@ use crate::cli::settings::Settings;
 use crate::cli::terminal::search::{RunProgress, Totals};
 use crate::cli::terminal::verdict::next::Origin;
 use crate::cli::terminal::{output, verdict};
-use crate::store::run_directory::files;
-use crate::text::shell;
 
 /// How many failures are stored and explained.
 const MAX_STORED: usize = 5;

@@ -5,9 +5,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use glomers_plan::KillStorage;
+use glomers_platform::atomic_file;
 use glomers_protocol::text::{count, escape_lines, list};
-use glomers_workbench::plan::KillStorage;
-use glomers_workbench::run::Ending;
+use glomers_run::Ending;
+use glomers_store::run_directory::manifest::NodeProgram;
+use glomers_store::run_directory::{files, is_under_way};
 
 use super::recorded::{Original, RecordedArguments, cannot_replay, open_journal, read_run_file};
 use super::regressions;
@@ -20,9 +23,6 @@ use crate::cli::terminal::{output, verdict};
 use crate::execution::TestError;
 use crate::execution::node_replay::{self, Comparison, Difference, NodeReplay, Recording};
 use crate::execution::snapshot::Snapshot;
-use crate::platform::atomic_file;
-use crate::store::run_directory::manifest::NodeProgram;
-use crate::store::run_directory::{files, is_under_way};
 
 /// The options of `glomers replay`.
 #[derive(Debug, Args)]

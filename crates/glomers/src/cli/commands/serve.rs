@@ -4,6 +4,8 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use glomers_platform::shell;
+use glomers_store::run_directory::archive;
 
 use super::challenge::stores_of_course;
 use crate::cli::args::Sources;
@@ -13,8 +15,6 @@ use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::bar::SignOfLife;
 use crate::cli::terminal::output;
-use crate::store::run_directory::archive;
-use crate::text::shell;
 
 /// The options of `glomers serve`.
 #[derive(Debug, Args)]
@@ -44,7 +44,7 @@ impl ServeArguments {
         let unpacked = archive.as_deref().map(archive::unpack).transpose()?;
         let store = unpacked.as_ref().map_or(&*self.store.path, |unpacked| unpacked.store());
         let shown = archive.as_deref().unwrap_or(&self.store.path).display();
-        crate::report::serve::serve(
+        glomers_report::serve::serve(
             store,
             self.listen.address(),
             self.listen.allow_host,
@@ -116,7 +116,7 @@ pub(crate) struct PlaygroundArguments {
 
 impl PlaygroundArguments {
     pub(crate) fn run(self) -> Result<ExitStatus, CliError> {
-        crate::report::serve::playground(
+        glomers_report::serve::playground(
             self.listen.address(),
             self.listen.allow_host,
             |address| {

@@ -6,13 +6,16 @@ use std::time::Duration;
 
 use clap::Args;
 use glomers_check::Validity;
+use glomers_diagnosis::trail::Trail;
+use glomers_plan::{Plan, PlannedDelay};
+use glomers_platform::{atomic_file, shell, system};
 use glomers_protocol::text::{count, escape};
-use glomers_workbench::diagnosis::trail::Trail;
-use glomers_workbench::executor::{ExecuteError, Executor};
-use glomers_workbench::plan::span::Span;
-use glomers_workbench::plan::{Plan, PlannedDelay};
-use glomers_workbench::search::shrink::{self, Shrinker, Shrunk, TriedRun};
-use glomers_workbench::verdict::headline;
+use glomers_report::{relations, why};
+use glomers_search::executor::{ExecuteError, Executor};
+use glomers_search::shrink::{self, Shrinker, Shrunk, TriedRun};
+use glomers_store::run_directory::{StoreError, files};
+use glomers_text::span::Span;
+use glomers_verdict::headline;
 use glomers_world::LinkDelay;
 
 use super::recorded::{RecordedArguments, SHRUNK, not_reproduced, record_with_progress, reproduce};
@@ -24,10 +27,6 @@ use crate::cli::terminal::search::RunProgress;
 use crate::cli::terminal::verdict::{Format, full, screen};
 use crate::cli::terminal::{output, verdict};
 use crate::execution::{Report, TestError};
-use crate::platform::{atomic_file, system};
-use crate::report::{relations, why};
-use crate::store::run_directory::{StoreError, files};
-use crate::text::shell;
 
 /// The account of a shrunk run may be longer than a screen, since all its steps matter.
 const STORY_ROWS: usize = 60;

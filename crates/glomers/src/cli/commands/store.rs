@@ -6,7 +6,13 @@ use std::path::Path;
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use comfy_table::{Table, presets};
+use glomers_platform::{clock, shell, system};
 use glomers_protocol::text;
+use glomers_store::overview::Overview;
+use glomers_store::retention::Expired;
+use glomers_store::summary::{RunSummary, STATES, State};
+use glomers_store::{RunPath, Store, retention};
+use glomers_text::size;
 use serde_json::{Value, json};
 
 use crate::cli::args::store::{LimitArguments, StoreArgument};
@@ -14,12 +20,7 @@ use crate::cli::args::{PlainFormat, Sources};
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::{output, verdict};
-use crate::platform::{clock, system};
-use crate::store::overview::Overview;
-use crate::store::retention::Expired;
-use crate::store::summary::{RunSummary, STATES, State};
-use crate::store::{RunPath, Store, retention};
-use crate::text::{shell, size, wrap};
+use crate::text::wrap;
 
 /// The options of `glomers store`.
 #[derive(Debug, Args)]

@@ -21,11 +21,16 @@ use std::time::Duration;
 
 use clap::Args;
 use glomers_check::Mode;
+use glomers_plan::{KillStorage, Plan};
 use glomers_protocol::text::escape;
-use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::internal::{Acceptance, Campaign, ProbeError, STRATEGIES};
-use glomers_workbench::plan::{KillStorage, Plan};
-use glomers_world::internal::used_files;
+use glomers_search::executor::ExecuteError;
+use glomers_search::service::baseline::ProbeError;
+use glomers_search::sweep::acceptance::Acceptance;
+use glomers_search::sweep::campaign::Campaign;
+use glomers_search::sweep::strategies::STRATEGIES;
+use glomers_store::sweep_file::TestIdentity;
+use glomers_store::sweep_file::shard::Shard;
+use glomers_world::used_files;
 
 use self::budget::{Budget, NO_END};
 use self::probing::Probed;
@@ -38,8 +43,6 @@ use crate::cli::terminal::output;
 use crate::cli::terminal::verdict::Format;
 use crate::cli::{baseline, cluster};
 use crate::execution::shard::ShardArgument;
-use crate::store::sweep_file::TestIdentity;
-use crate::store::sweep_file::shard::Shard;
 
 /// The options of `glomers sweep`.
 #[derive(Debug, Args)]
@@ -293,7 +296,7 @@ pub(crate) fn seed_range(text: &str) -> Result<Range<u64>, String> {
 mod tests {
     use std::path::Path;
 
-    use glomers_workbench::search::sweep::Swarm;
+    use glomers_search::sweep::Swarm;
 
     use super::*;
     use crate::cli::args::gather;

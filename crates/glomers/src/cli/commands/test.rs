@@ -3,10 +3,14 @@
 use std::num::NonZero;
 
 use clap::Args;
+use glomers_plan::{KillStorage, Plan, Schedule};
+use glomers_platform::shell;
+use glomers_platform::system::HAS_PROCESSES;
 use glomers_protocol::text::escape;
-use glomers_workbench::internal::{baseline, fit_to_test};
-use glomers_workbench::plan::{KillStorage, Plan, Schedule};
-use glomers_workbench::run::{CheckedPlan, nemeses};
+use glomers_report::relations;
+use glomers_run::{CheckedPlan, nemeses};
+use glomers_search::service::baseline::baseline;
+use glomers_search::sweep::setup::fit_to_test;
 use glomers_world::ClockKind;
 
 use crate::cli::args::{NoiseArguments, Sources, limits};
@@ -21,9 +25,6 @@ use crate::cli::terminal::verdict::{self, Detail, Format};
 use crate::execution::call_logs::CallLogs;
 use crate::execution::determinism::first_difference;
 use crate::execution::{self, Hooks, Report, Request, history};
-use crate::platform::system::HAS_PROCESSES;
-use crate::report::relations;
-use crate::text::shell;
 
 /// The options of `glomers test`.
 #[derive(Debug, Args)]

@@ -8,13 +8,13 @@ use std::time::Duration;
 
 use glomers_check::formats::LayoutOptions;
 use glomers_check::formats::otlp::Mapping;
+use glomers_platform::signals;
 use glomers_protocol::text;
+use glomers_report::check;
+use glomers_report::check::{Answer, Question, Watch};
 
-use crate::check;
-use crate::check::{Answer, Question, Watch};
 use crate::cli::error::CliError;
 use crate::cli::terminal::bar::Bar;
-use crate::platform::signals;
 
 /// How often the bar is drawn and signals are checked.
 const INTERVAL: Duration = Duration::from_millis(100);

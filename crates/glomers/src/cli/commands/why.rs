@@ -5,18 +5,17 @@ use std::path::Path;
 
 use clap::Args;
 use glomers_check::Finding;
-use glomers_workbench::diagnosis;
-use glomers_workbench::diagnosis::trail::Trail;
+use glomers_diagnosis::trail::Trail;
+use glomers_report::check::Source;
+use glomers_report::why;
+use glomers_store::run_directory::files;
+use glomers_store::run_directory::manifest::RunFile;
 
-use crate::check::Source;
 use crate::cli::args::runs::RunArgument;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
 use crate::cli::terminal::verdict::{self, full};
-use crate::report::why;
-use crate::store::run_directory::files;
-use crate::store::run_directory::manifest::RunFile;
 
 /// The maximum number of findings that get a trail.
 const MAX_TRAILS: usize = 5;
@@ -94,8 +93,9 @@ fn explain_findings(directory: &Path, run: &RunFile) -> io::Result<Vec<String>> 
         if !is_quoted && !why::is_hint(finding) {
             sections.push(paragraph(&finding.sentence));
         }
-        let is_new = explained.iter().all(|other| !diagnosis::have_one_trail(other, finding));
-        if !is_new || !diagnosis::has_trail(finding) || explained.len() == max_trails {
+        let is_new =
+            explained.iter().all(|other| !glomers_diagnosis::have_one_trail(other, finding));
+        if !is_new || !glomers_diagnosis::has_trail(finding) || explained.len() == max_trails {
             continue;
         }
         explained.push(finding);

@@ -11,9 +11,8 @@ use std::sync::{Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
+use glomers_platform::clock::Stopwatch;
 use indicatif::{HumanDuration, ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
-
-use crate::platform::clock::Stopwatch;
 
 /// How long a command may work without showing a status line.
 const SILENCE: Duration = Duration::from_secs(1);

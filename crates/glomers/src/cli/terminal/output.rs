@@ -7,13 +7,14 @@
 use std::borrow::Cow;
 use std::io::{self, Write};
 
+use glomers_platform::shell;
+pub(crate) use glomers_platform::tty::columns;
 use glomers_protocol::text;
+use glomers_report::junit::{self, Case};
 
 use super::{bar, workflow};
 use crate::cli::error::{CliError, OutputError};
-pub(crate) use crate::platform::tty::columns;
-use crate::report::junit::{self, Case};
-use crate::text::{shell, wrap};
+use crate::text::wrap;
 
 /// Prints results on stdout, in color on a terminal. A closed pipe, as in `glomers doc | head`, is
 /// not an error.

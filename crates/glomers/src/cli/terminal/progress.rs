@@ -3,18 +3,18 @@
 use std::time::Duration;
 
 use glomers_node::Time;
+use glomers_plan::Plan;
+use glomers_platform::clock::CoarseStopwatch;
+use glomers_platform::tty::Keys;
+use glomers_platform::{signals, tty};
 use glomers_protocol::text::{count, grouped};
-use glomers_workbench::plan::Plan;
+use glomers_report::escape::shortened;
 use glomers_world::ClockKind;
 
 use super::bar::Bar;
 use super::output;
 use crate::execution::status::{Progress, Status};
 use crate::execution::{Request, Screen};
-use crate::platform::clock::CoarseStopwatch;
-use crate::platform::tty::Keys;
-use crate::platform::{signals, tty};
-use crate::report::escape::shortened;
 
 /// The interval between plain progress lines.
 const PLAIN_INTERVAL: Duration = Duration::from_secs(5);

@@ -6,16 +6,16 @@ pub(crate) mod github;
 use std::time::Duration;
 
 use glomers_check::{Finding, Validity};
+use glomers_platform::shell;
 use glomers_protocol::text;
+use glomers_report::junit::Case;
+use glomers_store::summary::State;
 
 use self::github::Annotation;
 use super::output;
 use super::verdict::{Format, full};
 use crate::cli::error::CliError;
 use crate::execution::Report;
-use crate::report::junit::Case;
-use crate::store::summary::State;
-use crate::text::shell;
 
 /// The verdict of each run, in order.
 #[derive(Debug, Default)]

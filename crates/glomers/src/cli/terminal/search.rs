@@ -3,13 +3,13 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use glomers_platform::clock::Stopwatch;
 use glomers_protocol::text::{count, escape, grouped};
-use glomers_workbench::executor::Executor;
-use glomers_workbench::internal::{Activity, Watcher, watched};
+use glomers_search::executor::Executor;
+use glomers_search::executor::progress::{Activity, Watcher, watched};
 
 use super::bar::Bar;
 use super::output;
-use crate::platform::clock::Stopwatch;
 
 /// The shortest time between two lines in a file or a pipe.
 const LINE_INTERVAL: Duration = Duration::from_secs(10);
@@ -210,7 +210,7 @@ fn with_run(text: &str, run: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use glomers_workbench::internal::Task;
+    use glomers_search::executor::progress::Task;
 
     use super::*;
 

@@ -15,17 +15,17 @@ use std::io;
 use anstyle::{AnsiColor, Style};
 use clap::ValueEnum;
 use glomers_check::{Validity, Value, edn};
+use glomers_platform::tty::Stream;
 use glomers_protocol::text;
-use glomers_workbench::run::Ending;
-use glomers_workbench::verdict::{self, Failure};
+use glomers_run::Ending;
+use glomers_store::summary::State;
+use glomers_verdict::Failure;
 
 pub(crate) use self::full::item;
 use super::output;
 use crate::cli::error::OutputError;
 use crate::cli::exit::ExitStatus;
 use crate::execution::Report;
-use crate::platform::tty::Stream;
-use crate::store::summary::State;
 use crate::text::wrap;
 
 /// `--format`.
@@ -188,7 +188,7 @@ pub(crate) fn head(report: &Report) -> String {
         (Ending::Interrupted { .. }, Validity::Valid) => Validity::Unknown,
         (_, validity) => validity,
     };
-    colored(verdict::headline(validity), validity) + " "
+    colored(glomers_verdict::headline(validity), validity) + " "
 }
 
 /// The last line of the report of a run that is not valid. `subject` is `Challenge 3c`, for

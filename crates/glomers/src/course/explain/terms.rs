@@ -1,7 +1,7 @@
 //! The terms that reports print, as in `glomers explain interrupted`.
 
 use glomers_check::FindingKind;
-use glomers_workbench::internal::STRATEGIES;
+use glomers_search::sweep::strategies::STRATEGIES;
 
 use crate::course::book;
 use crate::text::markdown;
@@ -22,7 +22,7 @@ pub(crate) fn page(term: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use glomers_workbench::internal::CaseVerdict;
+    use glomers_verdict::cases::CaseVerdict;
 
     use super::*;
 

@@ -3,10 +3,9 @@
 use std::fs;
 use std::path::Path;
 
+use glomers_workloads::challenges::Challenge;
 use glomers_world::HAS_SUPERVISOR;
 use serde_json::json;
-
-use crate::course::challenges::Challenge;
 
 pub(super) const NAME: &str = "glomers.toml";
 /// The default seed of `make test` and `glomers challenge`.

@@ -3,11 +3,11 @@
 use std::fs;
 use std::path::Path;
 
-use glomers_workbench::regressions::FOLDER;
+use glomers_search::regressions::FOLDER;
+use glomers_workloads::challenges::{self, Challenge};
 
 use super::config::{self, SEED};
 use super::{Language, Project};
-use crate::course::challenges::{self, Challenge};
 
 /// The start of the line that selects the challenge.
 const CHALLENGE: &str = "CHALLENGE ?= ";

@@ -3,11 +3,11 @@
 
 use std::fmt::Write;
 
-use glomers_workbench::regressions::FOLDER;
+use glomers_search::regressions::FOLDER;
+use glomers_workloads::challenges::Run;
 
 use super::nodes::Node;
 use super::{CLONE, File, Project, Recipes, Revision, Source, interval_ms, skeleton};
-use crate::course::challenges::Run;
 
 /// Cargo's output directory, in the syntax of make.
 pub(super) const TARGET: &str = "$(or $(CARGO_TARGET_DIR),target)";

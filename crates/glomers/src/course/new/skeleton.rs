@@ -2,12 +2,11 @@
 //! the workload, and each language has a template in `projects/skeletons`.
 
 use askama::Template;
-use glomers_workbench::workloads;
-use glomers_workbench::workloads::schema::{Field, Rpc, Shape};
+use glomers_workloads::challenges::Challenge;
+use glomers_workloads::schema::{Field, Rpc, Shape};
 
 use super::Language;
 use super::nodes::Node;
-use crate::course::challenges::Challenge;
 use crate::text::wrap;
 
 /// The line width of Rust code, as in the project's `rustfmt.toml`.
@@ -23,7 +22,7 @@ const SERVICES: [(&str, &str); 2] = [("g-counter", "seq-kv"), ("kafka", "lin-kv"
 /// The text of the file with the handlers.
 pub(super) fn text(challenge: &Challenge, node: &Node, language: Language) -> String {
     let workload = challenge.workload();
-    let definition = workloads::find(workload).expect("challenges use built-in workloads");
+    let definition = glomers_workloads::find(workload).expect("challenges use built-in workloads");
     let is_sent = |rpc: &&&Rpc| !NOT_SENT.contains(&(workload, rpc.name));
     let handlers = definition.rpcs.iter().filter(is_sent).map(|rpc| Handler(rpc)).collect();
     let skeleton = &Skeleton { challenge, file: node.file(language), handlers };

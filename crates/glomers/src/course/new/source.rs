@@ -3,7 +3,7 @@
 use std::env;
 use std::path::{Path, PathBuf};
 
-use crate::platform::system;
+use glomers_platform::system;
 
 /// Where to get the libraries and the program.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,8 +1,9 @@
 //! A project's GitHub Actions workflow.
 
+use glomers_store::run_directory::files;
+
 use super::source::{Repository, Revision, Source};
 use super::{CLONE, Language, Project};
-use crate::store::run_directory::files;
 
 /// The placeholder for a repository URL that this program does not know.
 pub(super) const UNKNOWN_URL: &str = "GLOMERS_URL";

@@ -8,12 +8,11 @@ use std::io::{self, BufWriter, Read, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use glomers_check::Operation;
-use glomers_workbench::run::operation_record::RecordError;
-use glomers_workbench::trace::EventKind;
+use glomers_report::pictures::messages::Messages;
+use glomers_report::pictures::timeline::Timeline;
+use glomers_run::operation_record::RecordError;
+use glomers_trace::EventKind;
 use glomers_world::journal::JournalReader;
-
-use crate::report::pictures::messages::Messages;
-use crate::report::pictures::timeline::Timeline;
 
 /// The default of `--history-limit`.
 pub const DEFAULT_LIMIT: u64 = 1_000_000;

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::{Command, ExitStatus, Stdio};
 use std::{io, thread};
 
-use crate::store::run_directory::manifest::NodeProgram;
+use glomers_store::run_directory::manifest::NodeProgram;
 
 /// How a debugger redirects its program's input from a file.
 enum Redirection {

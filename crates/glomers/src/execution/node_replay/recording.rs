@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use glomers_protocol::{NodeId, write_envelope};
-use glomers_workbench::trace::{self, EventKind, HostEvent, Message};
+use glomers_store::run_directory::journal::{Damage, Journal};
+use glomers_trace::{EventKind, HostEvent, Message};
 use glomers_world::HostRole;
-
-use crate::store::run_directory::journal::{Damage, Journal};
 
 /// A node's input and output from one start until it ended.
 #[derive(Debug, Default)]
@@ -65,7 +64,7 @@ impl Recording {
         let mut reader = Reader { node, start, ..Reader::default() };
         let (end, damage) = journal.read(|journal| {
             let mut end = Duration::ZERO;
-            for event in trace::read(journal.records()) {
+            for event in glomers_trace::read(journal.records()) {
                 end = event.position.world_time.since(glomers_node::Time::ZERO);
                 reader.observe(end, event.kind);
             }

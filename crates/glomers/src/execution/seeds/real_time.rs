@@ -5,13 +5,14 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_node::Time;
-use glomers_workbench::executor::{ExecuteError, Executor};
-use glomers_workbench::internal::{Run, RunJob, judge_seed};
-use glomers_workbench::run::CheckedPlan;
+use glomers_run::CheckedPlan;
+use glomers_search::executor::{ExecuteError, Executor};
+use glomers_search::judge::{Run, judge_seed};
+use glomers_search::sweep::campaign::RunJob;
+use glomers_store::run_directory::manifest::NodeProgram;
 use glomers_world::{ClockKind, World};
 
 use super::{Recording, UnstoredRun, record};
-use crate::store::run_directory::manifest::NodeProgram;
 
 /// Runs a plan on processes, and returns the run that has its verdict.
 ///

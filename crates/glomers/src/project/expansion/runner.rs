@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 use std::env;
 use std::path::{Path, PathBuf};
 
-use glomers_workbench::internal::{CASE, MIGRATE, escape_placeholders};
-use glomers_workbench::plan::document::{Item, Mistake, advice};
-use glomers_world::internal::behind_shim;
+use glomers_launcher::CASE;
+use glomers_plan::cluster_file::definition::MIGRATE;
+use glomers_plan::cluster_file::template::escape_placeholders;
+use glomers_plan::document::{Item, Mistake, advice};
+use glomers_world::behind_shim;
 use toml::Table;
 use toml::de::DeTable;
 

@@ -12,15 +12,16 @@
 
 mod staging;
 
-use glomers_workbench::internal::{Variables, escape_placeholders, split_reference};
-use glomers_workbench::plan::document::{Item, Mistake, advice};
+use glomers_plan::cluster_file::template::escape_placeholders;
+use glomers_plan::cluster_file::variables::{Variables, split_reference};
+use glomers_plan::document::{Item, Mistake, advice};
+use glomers_platform::shell;
 use toml::Table;
 use toml::de::DeTable;
 
 use super::{Expander, items, set_search_path};
 use crate::project::servers::{self, Flavor, Server};
 use crate::project::{paths, script};
-use crate::text::shell;
 
 impl Expander<'_> {
     pub(super) fn server(

@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use glomers_workbench::internal::Variables;
-use glomers_world::internal::exec_filter::Exec;
+use glomers_plan::cluster_file::variables::Variables;
+use glomers_platform::shell;
+use glomers_world::exec_filter::Exec;
 
 use super::observer::STEP;
 use super::setup::{Setup, Step};
 use super::{suite, workflow};
-use crate::text::shell;
 
 /// A script or a target with one of these in its name may run tests, unless it has one of the
 /// others.

@@ -13,7 +13,8 @@ use std::env;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-use glomers_workbench::internal::Variables;
+use glomers_plan::cluster_file::variables::Variables;
+use glomers_platform::shell;
 
 use self::interpolation::Interpolator;
 use self::merging::Document;
@@ -21,7 +22,6 @@ use super::service::{Service, parse_ports};
 use super::setup::Setup;
 use super::yaml::{Node, Problem, Value};
 use crate::project::paths;
-use crate::text::shell;
 
 /// The names without their extension, in the order in which Compose looks for them.
 const STEMS: [&str; 2] = ["compose", "docker-compose"];

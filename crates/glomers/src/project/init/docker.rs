@@ -3,8 +3,9 @@
 
 use std::path::{Path, PathBuf};
 
-use glomers_workbench::internal::Variables;
-use glomers_world::internal::exec_filter::Exec;
+use glomers_plan::cluster_file::variables::Variables;
+use glomers_platform::shell;
+use glomers_world::exec_filter::Exec;
 
 use super::call::is_option;
 use super::compose;
@@ -12,7 +13,6 @@ use super::service::{self, Service};
 use super::setup::{Setup, Step, Surroundings};
 use super::variables::{reference, resolved};
 use super::workflow::runs_tests;
-use crate::text::shell;
 
 /// The options of Compose, and of its commands `run`, `exec` and `up`, that have a value.
 const WITH_VALUE: [&str; 20] = [

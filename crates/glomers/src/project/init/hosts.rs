@@ -11,7 +11,8 @@ mod variables;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use glomers_workbench::internal::{Variables, is_reserved_name};
+use glomers_plan::cluster_file::parse::is_reserved_name;
+use glomers_plan::cluster_file::variables::Variables;
 
 use super::service::Service;
 use crate::project::paths;

@@ -3,10 +3,11 @@
 
 use std::path::Path;
 
+use glomers_platform::shell;
+
 use super::call::Layer;
 use super::suite;
 use crate::project::paths;
-use crate::text::shell;
 
 /// A file in the test's directory, and the command of the tool that it configures.
 const TOOLS: [(&str, &str); 7] = [

@@ -8,18 +8,18 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 use std::{env, fs, io, mem};
 
-use glomers_workbench::internal::Variables;
-use glomers_world::internal::exec_filter::{Disposition, Exec, ExecFilter};
-use glomers_world::internal::plain_path;
-use glomers_world::internal::used_files::{self, Use};
+use glomers_plan::cluster_file::variables::Variables;
+use glomers_platform::scratch::Scratch;
+use glomers_platform::shell::quoted;
+use glomers_platform::system;
+use glomers_world::exec_filter::{Disposition, Exec, ExecFilter};
+use glomers_world::plain_path;
+use glomers_world::used_files::{self, Use};
 
 use super::call::{self, Call, Layer, Pattern};
 use super::migrations;
 use super::setup::Step;
-use crate::platform::scratch::Scratch;
-use crate::platform::system;
 use crate::project::{paths, runners};
-use crate::text::shell::quoted;
 
 /// The variable with the index of the step that has started a program.
 pub(super) const STEP: &str = "GLOMERS_STEP";

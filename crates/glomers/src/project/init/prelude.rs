@@ -2,15 +2,15 @@
 
 use std::path::{Path, PathBuf};
 
-use glomers_workbench::internal::Variables;
-use glomers_world::internal::exec_filter::Exec;
+use glomers_plan::cluster_file::variables::Variables;
+use glomers_platform::shell;
+use glomers_world::exec_filter::Exec;
 
 use super::call;
 use super::migrations::as_command;
 use super::observer::Observation;
 use super::variables::is_of_tool;
 use crate::project::paths;
-use crate::text::shell;
 
 /// An observed command, as seen from the test that results from it.
 pub(super) struct Prelude<'a> {

@@ -7,8 +7,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use glomers_workbench::internal::{CONTAINER_ADVICE, Variables};
-use glomers_world::internal::exec_filter::{Exec, ExecFilter};
+use glomers_plan::cluster_file::variables::Variables;
+use glomers_workloads::test_program::completion::CONTAINER_ADVICE;
+use glomers_world::exec_filter::{Exec, ExecFilter};
 
 use super::call::{Arguments, Call};
 use super::command::TestCommand;

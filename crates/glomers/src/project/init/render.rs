@@ -6,8 +6,11 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use glomers_plan::cluster_file::TEST;
+use glomers_plan::cluster_file::template::escape_placeholders;
+use glomers_plan::cluster_file::variables::{Variables, split_reference};
+use glomers_platform::{shell, system};
 use glomers_protocol::text::escape;
-use glomers_workbench::internal::{TEST, Variables, escape_placeholders, split_reference};
 
 use super::call::is_option;
 use super::draft::{Draft, Servers};
@@ -16,9 +19,8 @@ use super::migrations::Migration;
 use super::observer::Observer;
 use super::suite;
 use super::variables::{has_default, reference};
-use crate::platform::system;
 use crate::project::paths;
-use crate::text::{shell, wrap};
+use crate::text::wrap;
 
 const PRIVATE_FOLDER: &str = ".glomers/env";
 const MAX_COLUMNS: usize = 100;

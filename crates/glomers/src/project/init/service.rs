@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use glomers_workbench::internal::{Variables, read_env_file};
+use glomers_plan::cluster_file::variables::{Variables, read_env_file};
 
 pub(super) use self::docker_run::of_docker_run;
 use crate::project::servers::{self, Flavor, Server};

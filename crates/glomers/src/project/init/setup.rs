@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use glomers_workbench::internal::Variables;
+use glomers_plan::cluster_file::variables::Variables;
 
 use super::hosts::{self, Host};
 use super::service::Service;

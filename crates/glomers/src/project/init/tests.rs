@@ -1,8 +1,8 @@
 use std::fs;
 use std::process::Command;
 
-use glomers_workbench::internal::{Variables, read_env_file};
-use glomers_world::internal::exec_filter::{Disposition, Exec};
+use glomers_plan::cluster_file::variables::{Variables, read_env_file};
+use glomers_world::exec_filter::{Disposition, Exec};
 use insta::assert_snapshot;
 use tempfile::TempDir;
 

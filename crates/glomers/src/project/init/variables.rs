@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::sync::LazyLock;
 
 use globset::GlobMatcher;
-use glomers_workbench::internal::{Variables, read_env_file, split_reference};
+use glomers_plan::cluster_file::variables::{Variables, read_env_file, split_reference};
 
 use super::call::{Arguments, Call};
 use crate::project::paths;

@@ -12,7 +12,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use glomers_workbench::internal::Variables;
+use glomers_plan::cluster_file::variables::Variables;
 
 use self::job::Scope;
 pub(super) use self::job::{STAND_IN, runs_tests};

@@ -8,14 +8,14 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::lookup;
-use crate::internal::fork_lock::spawn;
-use crate::internal::used_files;
+use crate::fork_lock::spawn;
 use crate::linux::kernel::{Result, arch};
 use crate::linux::models::handle::key_of;
 use crate::linux::models::machine::bytecode::{self, Module, Stamp};
 use crate::linux::models::machine::paths::{Intent, Resolved, as_path};
 use crate::linux::state::request::Request;
 use crate::linux::state::tree::Tree;
+use crate::used_files;
 
 /// The executable of the calling process, if that is a Python whose bytecode is provided.
 pub(super) fn interpreter(request: &Request) -> Option<PathBuf> {

@@ -7,7 +7,7 @@ use nix::unistd::{Whence, lseek};
 use rustix::fs::{Dir, FileType};
 
 use super::bytecode::interpreter;
-use crate::internal::folders::is_result;
+use crate::folders::is_result;
 use crate::linux::kernel::procfs;
 use crate::linux::models::machine::bytecode;
 use crate::linux::models::machine::listing::{DirectoryEntry, END};

@@ -12,7 +12,7 @@ use nix::libc;
 use rustix::fs::{Access, access};
 
 use super::lookup::{self, PathArgument};
-use crate::internal::exec_filter::{Disposition, Exec};
+use crate::exec_filter::{Disposition, Exec};
 use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::{Result, errno_of};
 use crate::linux::loader::java;

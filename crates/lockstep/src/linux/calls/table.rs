@@ -23,10 +23,10 @@ use seccompiler::BpfProgram;
 
 use self::row::{Row, When};
 use super::{net, owners};
-use crate::internal::stalls::Stalling;
 use crate::linux::kernel::arch;
 use crate::linux::loader::filter::{self, Condition, Trap};
 use crate::program::Program;
+use crate::stalls::Stalling;
 
 static TOPICS: [&[Row]; 9] = [
     time::ROWS,

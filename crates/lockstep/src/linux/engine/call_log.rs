@@ -1,4 +1,4 @@
-//! Describes trapped calls for the [log](crate::internal::call_log).
+//! Describes trapped calls for the [log](crate::call_log).
 //!
 //! Unused registers and addresses are left out, because they can differ without any effect.
 
@@ -11,7 +11,7 @@ use nix::errno::Errno;
 use nix::libc;
 
 use self::signatures::{Argument, Output, Signature};
-use crate::internal::call_log::LoggedCall;
+use crate::call_log::LoggedCall;
 use crate::linux::calls::buffers::{Layout, Transfer};
 use crate::linux::kernel::call::Call;
 use crate::linux::kernel::{Result, procfs};

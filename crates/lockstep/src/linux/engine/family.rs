@@ -7,7 +7,6 @@ use nix::libc;
 
 use super::flow::{Flow, Handled};
 use crate::error::StepError;
-use crate::internal::used_files::Use;
 use crate::linux::calls::futex::{holds_shared_mutex, release_robust_mutexes};
 use crate::linux::kernel::arch::{CLONE_CHILD_ID, Sysno};
 use crate::linux::kernel::call::Call;
@@ -23,6 +22,7 @@ use crate::linux::state::thread::{GoLoop, Resume, Runtime, State, Thread, Traced
 use crate::linux::state::tree::Tree;
 use crate::linux::state::wait::{Event, Wait};
 use crate::outcome::Notice;
+use crate::used_files::Use;
 
 /// The flags of a call that creates a thread or process, and the addresses of the parent's and the
 /// child's copy of the new id.

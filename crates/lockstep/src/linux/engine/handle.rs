@@ -13,8 +13,7 @@ use rustix::process::{Resource, getrlimit};
 
 use super::{family, idle, stalls};
 use crate::error::{StartError, StepError};
-use crate::internal::host::Miss;
-use crate::internal::losses::Loss;
+use crate::host::Miss;
 use crate::linux::calls::table::filter_for;
 use crate::linux::kernel::affinity::SharedCpu;
 use crate::linux::kernel::arch::{self, Registers};
@@ -36,6 +35,7 @@ use crate::linux::state::tasks::Tasks;
 use crate::linux::state::thread::State;
 use crate::linux::state::tree::{Scheduler, Spinning, Tree};
 use crate::linux::state::{readiness, syncs, volumes};
+use crate::losses::Loss;
 use crate::machine::SyncMode;
 use crate::net::{
     Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, ServedPorts, SocketEvent,

@@ -14,8 +14,7 @@ use self::steps::Stepper;
 use super::flow::{Flow, Handled};
 use super::probe::Probe;
 use super::{loops, shortcuts};
-use crate::internal::frames::Frame;
-use crate::internal::stalls::{Point, Restriction, Search, Stall, StallId, Stalling};
+use crate::frames::Frame;
 use crate::linux::kernel::arch::{self, BREAKPOINT_ADVANCE, DebugRegisters, Registers};
 use crate::linux::kernel::code::Code;
 use crate::linux::kernel::memory::Memory;
@@ -29,6 +28,7 @@ use crate::linux::state::stalls::{Held, Stalls};
 use crate::linux::state::thread::{Resume, Thread};
 use crate::linux::state::tree::Tree;
 use crate::linux::state::wait::{Event, Wait};
+use crate::stalls::{Point, Restriction, Search, Stall, StallId, Stalling};
 
 /// The most instructions that a survey executes in one turn.
 const SURVEY_STEPS: u32 = 12_000;

@@ -10,7 +10,7 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::{Error, Result, Tid};
-use crate::internal::fork_lock::await_forks;
+use crate::fork_lock::await_forks;
 
 /// The status that `waitpid` reported for a thread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

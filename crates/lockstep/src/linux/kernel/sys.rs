@@ -14,7 +14,7 @@ use rustix::process::{Pid, PidfdFlags, PidfdGetfdFlags, WaitId, WaitIdOptions};
 pub(crate) use shared_page::{PAGE_WORDS, SharedPage};
 
 use super::{Error, Result, Tid};
-use crate::internal::fork_lock::await_forks;
+use crate::fork_lock::await_forks;
 
 /// A descriptor for a process, which keeps referring to it even if its id is reused.
 pub(crate) fn open_pidfd(process: Tid) -> io::Result<OwnedFd> {

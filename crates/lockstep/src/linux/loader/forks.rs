@@ -4,7 +4,7 @@ use std::os::fd::OwnedFd;
 use std::thread;
 use std::time::Duration;
 
-use crate::internal::fork_lock::await_forks;
+use crate::fork_lock::await_forks;
 use crate::linux::kernel::sockets;
 
 /// How long to wait for a child that may never reach an exec.

@@ -34,7 +34,7 @@ use rustix::thread::{
 use seccompiler::BpfProgram;
 
 use crate::error::StartError;
-use crate::internal::fork_lock::{begin_program, forking};
+use crate::fork_lock::{begin_program, forking};
 use crate::linux::kernel::ptrace::{self, Status, Until};
 use crate::linux::kernel::{Error, Tid, arch, sys};
 use crate::program::Program;

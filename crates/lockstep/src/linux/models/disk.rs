@@ -28,7 +28,7 @@ use self::journal::Journal;
 use self::survey::Survey;
 use super::handle::{FileKey, Handle, if_found, key_of};
 use super::rng::Rng;
-use crate::internal::losses::Loss;
+use crate::losses::Loss;
 
 /// Linux's defaults for `vm.dirty_writeback_centisecs` and `vm.dirty_expire_centisecs`.
 const WRITE_BACK_INTERVAL_NS: u64 = 5_000_000_000;

@@ -36,9 +36,9 @@ use self::listing::Order;
 use self::objects::Objects;
 use self::outside::{Authors, OutsideFiles};
 use self::paths::{Mount, MountKind, Mounts, Owner, Paths, as_path, bytes};
-use crate::internal::folders::{INODES, ROOT, TMP};
-use crate::internal::neighbors::Neighbors;
+use crate::folders::{INODES, ROOT, TMP};
 use crate::machine::Machine;
+use crate::neighbors::Neighbors;
 use crate::program::Program;
 
 /// The real disk's free space is checked again after this many bytes have been written.

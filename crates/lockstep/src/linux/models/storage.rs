@@ -15,9 +15,9 @@ use super::handle::FileKey;
 use super::machine::inodes::Inodes;
 use super::machine::paths::{Mounts, as_path, shown};
 use super::rng::{Rng, Stream};
-use crate::internal::losses::Loss;
 use crate::linux::kernel::Id;
 use crate::linux::kernel::call::failure;
+use crate::losses::Loss;
 use crate::machine::SyncMode;
 use crate::program::Program;
 

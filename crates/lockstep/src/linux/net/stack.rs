@@ -32,7 +32,7 @@ use super::options::Options;
 use super::socket::{Connection, Inode, Phase, Route, Snapshot, Socket, State};
 use super::udp::UdpSocket;
 use super::wire::Wiring;
-use crate::internal::host::Miss;
+use crate::host::Miss;
 use crate::linux::kernel::{Id, sockets, sys};
 use crate::linux::models::rng::Rng;
 use crate::net::{

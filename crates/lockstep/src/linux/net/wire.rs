@@ -17,7 +17,7 @@ use nix::libc;
 use nix::sys::resource::{Resource, getrlimit};
 use nix::sys::stat::fstat;
 
-pub(super) use crate::internal::fork_lock::await_forks;
+pub(super) use crate::fork_lock::await_forks;
 use crate::linux::kernel::{Tid, sockets};
 use crate::linux::loader::forks::close_everywhere;
 use crate::net::ConnectionId;

@@ -12,7 +12,7 @@ use nix::sys::stat::{FileStat, stat};
 
 use super::request::Request;
 use super::tree::Tree;
-use crate::internal::data_files::{DiscardedFile, RecoveredFile};
+use crate::data_files::{DiscardedFile, RecoveredFile};
 use crate::linux::kernel::procfs;
 use crate::linux::models::handle::FileKey;
 use crate::linux::models::machine::inodes::Volume;

@@ -10,7 +10,7 @@ use nix::sys::stat::fstat;
 use super::request::Request;
 use super::tree::{Scheduler, Tree};
 use super::wait::{Awaited, Event};
-use crate::internal::fork_lock::await_forks;
+use crate::fork_lock::await_forks;
 use crate::linux::kernel::poll::{self, has_polled, poll_now};
 use crate::linux::kernel::ptrace::{self, Signals};
 use crate::linux::kernel::{Id, procfs};

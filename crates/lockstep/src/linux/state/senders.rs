@@ -2,7 +2,7 @@
 
 use super::request::Request;
 use super::tree::Tree;
-use crate::internal::frames::{Frame, Senders, keep_shared_callers};
+use crate::frames::{Frame, Senders, keep_shared_callers};
 use crate::linux::kernel::Id;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::net::socket::Inode;

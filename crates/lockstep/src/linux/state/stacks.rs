@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::tasks::Tasks;
-use crate::internal::frames::{Frame, Senders};
+use crate::frames::{Frame, Senders};
 use crate::linux::kernel::Id;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::code::StackReader;

@@ -1,4 +1,4 @@
-//! The state of a program's [stalls](crate::internal::stalls).
+//! The state of a program's [stalls](crate::stalls).
 //!
 //! - `arms`: the sites that are waiting for a thread;
 //! - `breakpoints`: how a process is made to stop at them;
@@ -15,10 +15,10 @@ use self::arms::Arms;
 use self::breakpoints::Breakpoints;
 use self::changes::Changes;
 use self::sampler::Sampler;
-use crate::internal::stalls::{Point, Restriction, Search, Site, Stall, StallId};
 use crate::linux::kernel::Id;
 use crate::linux::kernel::ptrace::Signals;
 use crate::linux::models::futexes::AddressSpace;
+use crate::stalls::{Point, Restriction, Search, Site, Stall, StallId};
 
 #[derive(Debug)]
 pub(crate) struct Stalls {

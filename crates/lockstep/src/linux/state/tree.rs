@@ -19,7 +19,7 @@ use super::streams::Streams;
 use super::tasks::Tasks;
 use super::thread::{Park, Resume, State};
 use super::wait::{Event, Wait};
-use crate::internal::call_log::LoggedCall;
+use crate::call_log::LoggedCall;
 use crate::linux::kernel::affinity::SharedCpu;
 use crate::linux::kernel::ptrace::Signals;
 use crate::linux::kernel::{Id, sockets};

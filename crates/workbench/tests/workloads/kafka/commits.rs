@@ -1,7 +1,7 @@
 //! In challenge 5, a committed offset may be stale, but it may not be lost.
 
 use glomers_node::services::KeyValue;
-use glomers_workbench::verdict::WarningKind;
+use glomers_verdict::WarningKind;
 
 use super::*;
 

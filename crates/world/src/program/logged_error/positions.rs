@@ -1,6 +1,6 @@
 //! Reads the source positions that runtimes and test runners print.
 
-use glomers_lockstep::internal::frames::Frame;
+use glomers_lockstep::frames::Frame;
 use percent_encoding::percent_decode_str;
 
 use super::frames::is_library;

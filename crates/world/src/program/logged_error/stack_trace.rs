@@ -1,6 +1,6 @@
 //! Finds the stack traces in a log that is read from its start.
 
-use glomers_lockstep::internal::frames::Frame;
+use glomers_lockstep::frames::Frame;
 
 use super::positions::{go_frame, is_call, is_python_link, printed_frames, without_margin};
 use super::{headline, is_indented, is_trace_filler, is_traceback_start, mentions_error};

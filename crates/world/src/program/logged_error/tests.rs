@@ -1,4 +1,4 @@
-use glomers_lockstep::internal::frames::Frame;
+use glomers_lockstep::frames::Frame;
 
 use super::*;
 use crate::program::exit::stderr_tail;

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use clap::error::{ContextKind, ContextValue};
 use clap::{Arg, ArgMatches, Command, FromArgMatches, ValueHint};
-use glomers_workbench::plan::document::{Item, Key, Mistake, entries, most_alike};
+use glomers_plan::document::{Item, Key, Mistake, entries, most_alike};
 use toml::de::{DeTable, DeValue};
 
 use super::project::Project;

@@ -1,8 +1,9 @@
 //! `[project]` in `glomers.toml`: the program and the challenge, for commands that name none.
 
+use glomers_workloads::challenges::Challenge;
+
 use crate::cli::args::sources::{Entry, Source, Sources};
 use crate::cli::args::words::add_official_options;
-use crate::course::challenges::Challenge;
 
 #[derive(Default)]
 pub(super) struct Project {

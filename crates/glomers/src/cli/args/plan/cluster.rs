@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use glomers_workbench::plan::{ClusterFile, Plan};
-use glomers_workbench::run::cluster::LINK_FAULTS;
+use glomers_plan::{ClusterFile, Plan};
+use glomers_run::cluster::LINK_FAULTS;
 
 use crate::cli::args::sources::{Sources, warn};
 use crate::cli::cluster::NODE_FAULTS;

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
-use glomers_workbench::plan::Plan;
-use glomers_workbench::run::registry;
-use glomers_workbench::run::registry::SettingOwner;
+use glomers_plan::Plan;
+use glomers_run::registry;
+use glomers_run::registry::SettingOwner;
 
 use crate::cli::args::sources::{Sources, warn};
 use crate::cli::error::CliError;

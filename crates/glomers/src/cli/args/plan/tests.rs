@@ -1,10 +1,9 @@
 use clap::FromArgMatches;
-use glomers_workbench::workloads::{self, Definition};
+use glomers_workloads::{Definition, challenges};
 
 use super::*;
 use crate::cli::args::gather;
 use crate::cli::commands::definition;
-use crate::course::challenges;
 
 /// The plan of a command line, with `glomers.toml` of `directory`.
 fn resolve_in(directory: &Path, words: &[&str]) -> Result<Plan, String> {
@@ -23,7 +22,7 @@ fn resolve(line: &str) -> Result<Plan, String> {
 }
 
 fn definition_of(plan: &Plan) -> &'static Definition {
-    workloads::of(plan).expect("it is built in")
+    glomers_workloads::of(plan).expect("it is built in")
 }
 
 fn plan(line: &str) -> Plan {

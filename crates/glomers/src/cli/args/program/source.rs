@@ -4,9 +4,10 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
+use glomers_platform::shell;
+use glomers_platform::system::{self, HAS_PROCESSES};
+
 use crate::course::new::has_build_step;
-use crate::platform::system::{self, HAS_PROCESSES};
-use crate::text::shell;
 
 /// What turns a source file into a running program.
 enum Tool {

@@ -18,9 +18,8 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use glomers_platform::system;
 use memchr::{memmem, memrchr};
-
-use crate::platform::system;
 
 /// The extensions of C, C++ and Rust.
 const COMPILED: [&str; 5] = ["c", "cc", "cpp", "cxx", "rs"];

@@ -1,11 +1,10 @@
 //! Looks up challenges and workloads by the names that users type.
 
-use glomers_workbench::plan::document::most_alike;
-use glomers_workbench::workloads;
+use glomers_plan::document::most_alike;
+use glomers_workloads::challenges;
+use glomers_workloads::challenges::Challenge;
 
 use crate::cli::error::CliError;
-use crate::course::challenges;
-use crate::course::challenges::Challenge;
 
 /// The challenge of a number, in either case.
 pub(super) fn numbered(text: &str) -> Option<&'static Challenge> {
@@ -15,12 +14,12 @@ pub(super) fn numbered(text: &str) -> Option<&'static Challenge> {
 /// The workload of a name, in any case and with `_` for `-`.
 pub(super) fn workload(text: &str) -> Option<&'static str> {
     let name = text.to_lowercase().replace('_', "-");
-    workloads::names().find(|known| *known == text || *known == name)
+    glomers_workloads::names().find(|known| *known == text || *known == name)
 }
 
 /// The workload that was probably meant.
 pub(super) fn alike(text: &str) -> Option<&'static str> {
-    most_alike(text, workloads::names())
+    most_alike(text, glomers_workloads::names())
 }
 
 /// The challenges of a workload.

@@ -2,14 +2,15 @@
 
 use std::path::Path;
 
+use glomers_platform::shell;
+use glomers_workloads::challenges::Challenge;
+
 use super::Word;
 use super::names::{self, challenge};
 use crate::cli::args::program::missing_advice;
 use crate::cli::args::sources::{Entry, NODE_ARGUMENTS, Source, Sources};
 use crate::cli::cluster::DEFAULT_FILE;
 use crate::cli::error::CliError;
-use crate::course::challenges::Challenge;
-use crate::text::shell;
 
 /// Reads the bare words of `test`, `sweep` and `diff`: a workload or a challenge, and the programs,
 /// which set the options in `slots`. The remaining words go to the nodes, as in Maelstrom.

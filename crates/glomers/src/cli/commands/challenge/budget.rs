@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use crate::platform::clock::cpu_time;
+use glomers_platform::clock::cpu_time;
 
 /// A fast node does this much work in less than [`CPU_TIME`].
 const WORK: f64 = 1_000_000.0;

@@ -4,16 +4,16 @@
 //! their load, and the stale reads of `seq-kv`.
 
 use glomers_check::Validity;
-use glomers_workbench::diagnosis::EvidenceKind;
-use glomers_workbench::executor::{Executor, Job};
-use glomers_workbench::internal::without_faults;
-use glomers_workbench::plan::{KillStorage, Plan};
-use glomers_workbench::run::CheckedPlan;
+use glomers_diagnosis::EvidenceKind;
+use glomers_plan::{KillStorage, Plan};
+use glomers_run::CheckedPlan;
+use glomers_search::executor::{Executor, Job};
+use glomers_search::judge::without_faults;
+use glomers_workloads::challenges::SweepKind;
 use glomers_world::Latency;
 
 use super::budget::Budget;
 use crate::cli::error::CliError;
-use crate::course::challenges::SweepKind;
 use crate::execution::Report;
 
 /// Another load gives another run, which may pass by chance. So it must pass with this many seeds.

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use clap::Args;
+use glomers_workloads::challenges;
 
 use super::{CommonArguments, Task, override_options};
 use crate::cli::args::values;
 use crate::cli::bundled;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
-use crate::course::challenges;
 
 /// The options of `glomers demo`.
 #[derive(Debug, Args)]

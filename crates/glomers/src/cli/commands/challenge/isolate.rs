@@ -2,12 +2,13 @@
 //!
 //! Fewer operations would not improve the report, which lists only those that prove the violation.
 
+use glomers_platform::signals;
 use glomers_protocol::text::count;
-use glomers_workbench::executor::{Executor, Job};
-use glomers_workbench::internal::shrink_briefly;
-use glomers_workbench::run::CheckedPlan;
-use glomers_workbench::search::shrink::{Shrinker, TriedRun};
-use glomers_workbench::verdict::WarningKind;
+use glomers_run::CheckedPlan;
+use glomers_search::executor::{Executor, Job};
+use glomers_search::shrink::brief::shrink_briefly;
+use glomers_search::shrink::{Shrinker, TriedRun};
+use glomers_verdict::WarningKind;
 
 use super::budget::{Budget, END_OF_SHRINKING};
 use crate::cli::commands::recorded::{of_directory, read_run_file};
@@ -16,7 +17,6 @@ use crate::cli::error::CliError;
 use crate::cli::settings::Settings;
 use crate::cli::terminal::bar::Bar;
 use crate::execution::Report;
-use crate::platform::signals;
 
 /// Bisection finds one fault among hundreds in fewer runs. The user is waiting for the report.
 const MAX_RUNS: u64 = 40;

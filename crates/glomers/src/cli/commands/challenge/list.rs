@@ -1,11 +1,11 @@
 //! The challenges in machine-readable form: `glomers challenge --format json`.
 
 use clap::ValueEnum;
+use glomers_workloads::challenges::{Challenge, Run, Sweep};
 use serde_json::{Value, json};
 
 use super::next;
 use super::score::Standing;
-use crate::course::challenges::{Challenge, Run, Sweep};
 use crate::course::new::{Language, has_solution, node_file, solution_arguments};
 
 /// Everything about a challenge. Texts are Markdown with paragraphs, lists and code blocks.

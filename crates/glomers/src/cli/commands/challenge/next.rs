@@ -3,10 +3,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::course::challenges::{self, Challenge};
+use glomers_platform::shell;
+use glomers_store::run_directory::manifest::NodeProgram;
+use glomers_workloads::challenges::{self, Challenge};
+
 use crate::course::new::{Language, challenge_of_project, is_unchanged_solution};
-use crate::store::run_directory::manifest::NodeProgram;
-use crate::text::shell;
 
 /// The command that starts challenge `next`, after `program` has passed the previous one.
 pub(super) fn command(next: &Challenge, program: &NodeProgram) -> String {

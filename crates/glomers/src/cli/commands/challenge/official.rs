@@ -2,12 +2,12 @@
 //! for Glomers or for Maelstrom.
 
 use clap::{Args, ValueEnum};
+use glomers_platform::shell;
 
 use crate::cli::args::words;
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
-use crate::text::shell;
 
 /// The options of `glomers official`.
 #[derive(Debug, Args)]

@@ -2,14 +2,15 @@
 //! for one.
 
 use comfy_table::{Table, presets};
+use glomers_platform::shell;
+use glomers_workloads::challenges::{self, Challenge};
 
 use super::next::Projects;
 use super::score::Standing;
 use super::table::painted;
 use crate::cli::error::CliError;
-use crate::course::challenges::{self, Challenge};
 use crate::course::new::{Language, has_solution};
-use crate::text::{markdown, shell, wrap};
+use crate::text::{markdown, wrap};
 
 /// The table of all challenges, and what to try next.
 pub(super) fn page(standings: &[Standing]) -> String {

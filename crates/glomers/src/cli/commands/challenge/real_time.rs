@@ -9,8 +9,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use glomers_protocol::text::escape;
-use glomers_workbench::executor::Cancel;
-use glomers_workbench::run::CheckedPlan;
+use glomers_run::CheckedPlan;
+use glomers_run::cancel::Cancel;
 use glomers_world::ClockKind;
 
 use super::step::Step;

@@ -7,11 +7,14 @@ use std::path::Path;
 use std::thread;
 
 use glomers_check::Validity;
-use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::internal::Subject;
-use glomers_workbench::run::CheckedPlan;
-use glomers_world::ClockKind;
-use glomers_world::internal::has_virtual_time;
+use glomers_platform::{clock, shell, signals};
+use glomers_run::CheckedPlan;
+use glomers_search::executor::ExecuteError;
+use glomers_search::sweep::probe::Subject;
+use glomers_store::Store;
+use glomers_store::run_directory::RunDirectory;
+use glomers_store::run_directory::manifest::RunFile;
+use glomers_world::{ClockKind, has_virtual_time};
 
 use super::budget::Budget;
 use super::real_time::{Display, Outcome, RealTimeRun};
@@ -28,11 +31,6 @@ use crate::cli::settings::Settings;
 use crate::cli::terminal::bar::Bar;
 use crate::cli::terminal::verdict::exit_status;
 use crate::execution::{Hooks, Report, Request, TestError, fresh_seed, seeds};
-use crate::platform::{clock, signals};
-use crate::store::Store;
-use crate::store::run_directory::RunDirectory;
-use crate::store::run_directory::manifest::RunFile;
-use crate::text::shell;
 
 /// Each run in real time has its own processes, which take memory even while they wait.
 const MAX_RUNS_PER_CPU: usize = 4;

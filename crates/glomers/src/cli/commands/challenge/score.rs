@@ -6,20 +6,19 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use glomers_check::{Validity, Value};
-use glomers_workbench::plan::Plan;
-use glomers_workbench::plan::expectation::Expectation;
-use glomers_workbench::stored::predates_challenge_searches;
-use glomers_workbench::verdict;
-use glomers_workbench::verdict::perf::Latencies;
+use glomers_plan::Plan;
+use glomers_plan::expectation::Expectation;
+use glomers_plan::stored::predates_challenge_searches;
+use glomers_store::Store;
+use glomers_store::run_directory::manifest::{NodeProgram, RunFile, RunStatus};
+use glomers_store::run_directory::reading;
+use glomers_verdict::perf::Latencies;
+use glomers_workloads::challenges::{self, Challenge, Run};
 
 use super::search::SearchResult;
 use super::step::{FailedStep, Step};
 use crate::cli::args::plan;
 use crate::cli::bundled;
-use crate::course::challenges::{self, Challenge, Run};
-use crate::store::Store;
-use crate::store::run_directory::manifest::{NodeProgram, RunFile, RunStatus};
-use crate::store::run_directory::reading;
 
 /// The user's progress on a challenge.
 #[derive(Debug)]
@@ -180,11 +179,12 @@ impl Attempt {
         results: &Value,
     ) -> Self {
         // Results don't include the latency of operations, but no target needs it.
-        let metric =
-            |path: &str| verdict::figure(&path.parse().ok()?, results, &Latencies::default());
+        let metric = |path: &str| {
+            glomers_verdict::figure(&path.parse().ok()?, results, &Latencies::default())
+        };
         let is_met = |target: &&str| {
             let expectation: Expectation = target.parse().expect("a target is a comparison");
-            verdict::figure(expectation.figure(), results, &Latencies::default())
+            glomers_verdict::figure(expectation.figure(), results, &Latencies::default())
                 .is_some_and(|value| expectation.is_met_by(value))
         };
         let is_valid =
@@ -317,10 +317,12 @@ impl Standing {
 
 #[cfg(test)]
 mod tests {
+    use glomers_platform::shell;
+    use glomers_store::run_directory::files;
+
     use super::super::page::{explanation, page};
     use super::*;
-    use crate::store::run_directory::files;
-    use crate::text::{shell, wrap};
+    use crate::text::wrap;
 
     /// Adds a run of one part of a challenge to a store, with its program, metrics and validity.
     fn add_run(

@@ -4,9 +4,10 @@
 use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};
 
-use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::internal::Backlog;
-use glomers_workbench::search::sweep::{SeedResult, Verdict};
+use glomers_search::executor::ExecuteError;
+use glomers_search::sweep::backlog::Backlog;
+use glomers_search::sweep::{SeedResult, Verdict};
+use glomers_workloads::challenges::SweepKind;
 use glomers_world::HAS_SUPERVISOR;
 use serde::{Deserialize, Serialize};
 
@@ -16,7 +17,6 @@ use super::step::{Stop, has_violation, read_json, write_json};
 use super::summary::{Fate, Summary};
 use crate::cli::error::CliError;
 use crate::cli::terminal::search::SearchProgress;
-use crate::course::challenges::SweepKind;
 use crate::execution::seeds::UnstoredRun;
 use crate::execution::{Report, seeds};
 
@@ -264,8 +264,9 @@ fn fate(result: &SeedResult) -> Fate {
 
 #[cfg(test)]
 mod tests {
+    use glomers_workloads::challenges;
+
     use crate::cli::args::plan::official;
-    use crate::course::challenges;
 
     #[test]
     fn a_search_demands_only_what_its_task_states() {

@@ -4,9 +4,13 @@ use std::io;
 use std::num::NonZero;
 use std::sync::OnceLock;
 
-use glomers_workbench::executor::{ExecuteError, Executor};
-use glomers_workbench::internal::{Campaign, Limits, ProbeError, Subject, probe};
-use glomers_workbench::run::CheckedPlan;
+use glomers_run::CheckedPlan;
+use glomers_search::executor::{ExecuteError, Executor};
+use glomers_search::service::baseline::ProbeError;
+use glomers_search::sweep::campaign::Campaign;
+use glomers_search::sweep::limits::Limits;
+use glomers_search::sweep::probe::{Subject, probe};
+use glomers_workloads::challenges::Sweep;
 use glomers_world::HAS_SUPERVISOR;
 
 use super::budget::Budget;
@@ -17,7 +21,6 @@ use crate::cli::args::limits;
 use crate::cli::error::CliError;
 use crate::cli::settings::Settings;
 use crate::cli::terminal::{output, verdict};
-use crate::course::challenges::Sweep;
 use crate::execution::seeds::UnstoredRun;
 
 /// A sweep of a search, with the options of this command.

@@ -4,15 +4,14 @@ use std::fs;
 use std::path::Path;
 
 use glomers_check::Validity;
-use glomers_workbench::internal::{Check, Part};
-use glomers_workbench::verdict::{Conclusion, Failure};
+use glomers_platform::{atomic_file, shell};
+use glomers_verdict::facts::{Check, Part};
+use glomers_verdict::{Conclusion, Failure};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::cli::error::CliError;
 use crate::execution::Report;
-use crate::platform::atomic_file;
-use crate::text::shell;
 
 /// The [`FailedStep`] in the directory of its run.
 const FILE: &str = "challenge-failure.json";

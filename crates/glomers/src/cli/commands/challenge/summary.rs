@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use glomers_protocol::text::{count, escape};
-
-use crate::course::challenges::SweepKind;
+use glomers_workloads::challenges::SweepKind;
 
 /// A pass mentions its skipped runs in its last line if they are at least this fraction.
 const MUCH: f64 = 0.25;

@@ -1,17 +1,18 @@
 //! The report after the runs of a challenge, and the table after several challenges.
 
 use glomers_check::Validity;
+use glomers_plan::expectation::Expectation;
+use glomers_platform::shell;
 use glomers_protocol::text;
-use glomers_workbench::plan::expectation::Expectation;
-use glomers_workbench::verdict::{Failure, WarningKind};
+use glomers_verdict::{Failure, WarningKind};
+use glomers_workloads::challenges::Challenge;
 
 use super::step::{Failed, Step};
 use super::summary::Summary;
 use super::{Task, next};
 use crate::cli::terminal::verdict::{self, Detail, full, metrics};
-use crate::course::challenges::Challenge;
 use crate::execution::Report;
-use crate::text::{shell, wrap};
+use crate::text::wrap;
 
 /// The finished runs of one challenge or demonstration.
 pub(super) struct Outcome<'a> {

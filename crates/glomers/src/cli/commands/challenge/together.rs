@@ -10,11 +10,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Sender, channel};
 use std::thread::{self, Scope};
 
-use glomers_workbench::executor::{Cancel, ExecuteError};
+use glomers_platform::{signals, system};
+use glomers_run::cancel::Cancel;
+use glomers_search::executor::ExecuteError;
 
 use super::throttle::{Advice, CROWDED, INTERVAL, Throttle};
 use crate::cli::error::CliError;
-use crate::platform::{signals, system};
 
 /// A run that may share the machine.
 pub(super) trait Run: Sync {

@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use std::num::NonZero;
 
 use glomers_check::Mode;
+use glomers_plan::ClusterFile;
 use glomers_protocol::text::{count, list};
-use glomers_workbench::internal::{CONTAINER_ADVICE, Rehearsal, RehearsalEnd, rehearse};
-use glomers_workbench::plan::ClusterFile;
+use glomers_search::service::rehearsal::{Rehearsal, RehearsalEnd, rehearse};
+use glomers_workloads::test_program::completion::CONTAINER_ADVICE;
 
 use super::{MAX_LISTED, Project, note};
 use crate::cli::args::plan::default_for_cluster;

@@ -3,19 +3,19 @@
 use std::path::{Path, PathBuf};
 
 use glomers_check::Validity;
+use glomers_platform::shell;
 use glomers_protocol::text::{escape, escape_lines, list};
-use glomers_workbench::run::replay::Replay;
-use glomers_workbench::run::{CheckedPlan, Ending};
+use glomers_run::replay::Replay;
+use glomers_run::{CheckedPlan, Ending};
+use glomers_store::project::relocation::Relocation;
+use glomers_store::project::{Changes, Project};
+use glomers_store::run_directory::manifest::{NodeProgram, RunClock, RunFile};
+use glomers_store::run_directory::reading;
 
 use super::{RecordedArguments, reason_to_differ};
 use crate::cli::terminal::output;
 use crate::execution::Report;
 use crate::execution::determinism::{Difference, first_difference_except};
-use crate::store::project::relocation::Relocation;
-use crate::store::project::{Changes, Project};
-use crate::store::run_directory::manifest::{NodeProgram, RunClock, RunFile};
-use crate::store::run_directory::reading;
-use crate::text::shell;
 
 /// How many files a row names.
 const MAX_FILES: usize = 3;

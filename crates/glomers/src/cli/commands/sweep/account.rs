@@ -1,8 +1,8 @@
 //! One finding of a service in the terminal: what is wrong, how it happened, and what to change.
 
-use glomers_check::internal::CompactSort;
+use glomers_check::CompactSort;
 use glomers_protocol::text::escape;
-use glomers_workbench::internal::CaseRow;
+use glomers_search::sweep::rows::CaseRow;
 
 use crate::cli::terminal::verdict::screen;
 use crate::execution::Report;

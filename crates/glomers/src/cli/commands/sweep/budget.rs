@@ -9,13 +9,13 @@ use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread;
 use std::time::Duration;
 
+use glomers_platform::clock::Stopwatch;
+use glomers_platform::shell;
 use glomers_protocol::text::{count, escape_lines};
-use glomers_workbench::executor::Cancel;
-use glomers_workbench::internal::Backlog;
+use glomers_run::cancel::Cancel;
+use glomers_search::sweep::backlog::Backlog;
 
 use crate::cli::terminal::search::rough_time;
-use crate::platform::clock::Stopwatch;
-use crate::text::shell;
 
 /// The end of a range such as `100..`.
 pub(super) const NO_END: u64 = u64::MAX;

@@ -4,19 +4,19 @@
 use std::collections::BTreeSet;
 
 use glomers_check::Validity;
+use glomers_platform::shell;
 use glomers_protocol::text::{escape, grouped};
-use glomers_workbench::internal::Policy;
-use glomers_workbench::regressions::fails;
-use glomers_workbench::search::sweep::Finding;
+use glomers_search::regressions::fails;
+use glomers_search::sweep::Finding;
+use glomers_store::run_directory::files;
+use glomers_store::sweep::{NotableSeed, Sweep};
+use glomers_verdict::facts::Policy;
 
 use super::account::{Account, Short};
 use super::examples::MAX_STORED;
 use crate::cli::terminal::results::github::Annotation;
 use crate::cli::terminal::verdict::{self, Row, next, screen};
 use crate::execution::Report;
-use crate::store::run_directory::files;
-use crate::store::sweep::{NotableSeed, Sweep};
-use crate::text::shell;
 use crate::text::wrap::{self, PAGE_COLUMNS};
 
 /// A terminal has 24 lines, and the next prompt takes one.

@@ -6,8 +6,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use glomers_workbench::internal::{Acceptance, CaseResult, CaseVerdict, Doubt};
-use glomers_workbench::search::sweep::SeedResult;
+use glomers_platform::{shell, signals};
+use glomers_search::sweep::SeedResult;
+use glomers_search::sweep::acceptance::Acceptance;
+use glomers_search::sweep::doubts::Doubt;
+use glomers_search::sweep::rows::CaseRow;
+use glomers_store::run_directory::RunDirectory;
+use glomers_store::{DeleteError, Store};
+use glomers_verdict::cases::CaseVerdict;
 
 use crate::cli::cluster;
 use crate::cli::error::CliError;
@@ -15,10 +21,6 @@ use crate::cli::settings::Settings;
 use crate::cli::terminal::output;
 use crate::execution::seeds::UnstoredRun;
 use crate::execution::{Report, Request, TestError};
-use crate::platform::signals;
-use crate::store::run_directory::RunDirectory;
-use crate::store::{DeleteError, Store};
-use crate::text::shell;
 
 /// How many failures get a run directory, and how many doubts.
 pub(super) const MAX_STORED: usize = 5;
@@ -80,7 +82,7 @@ pub(super) struct Examples {
 impl Examples {
     /// Whether a seed has a failure or a row.
     pub(super) fn is_finding(result: &SeedResult) -> bool {
-        result.failure.is_some() || result.cases.iter().any(|case| case.row().is_some())
+        result.failure.is_some() || result.cases.iter().any(|case| CaseRow::alone(case).is_some())
     }
 
     /// Whether the run of a seed shows something. Any sweep has some inconclusive ones.
@@ -180,7 +182,7 @@ impl Selection {
     /// As [`Examples::add`].
     fn add(&mut self, result: &SeedResult) -> bool {
         let SeedResult { seed, operations, .. } = *result;
-        let own = BTreeSet::from_iter(result.cases.iter().filter_map(CaseResult::row));
+        let own = BTreeSet::from_iter(result.cases.iter().filter_map(CaseRow::alone));
         if own.iter().any(|row| self.improves(row, seed)) {
             let known = self.rows.len();
             own.into_iter().for_each(|row| keep_least(&mut self.rows, row, seed));

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use glomers_protocol::text::escape_lines;
-use glomers_workbench::run::CheckedPlan;
-use glomers_workbench::search::exhaustive::{self, Bounds};
+use glomers_run::CheckedPlan;
+use glomers_search::exhaustive::{self, Bounds};
 
 use super::summary::Summary;
 use crate::cli::error::CliError;

@@ -4,10 +4,12 @@ use std::num::NonZero;
 use std::thread;
 use std::time::Duration;
 
+use glomers_plan::Plan;
 use glomers_protocol::text::count;
-use glomers_workbench::executor::Executor;
-use glomers_workbench::internal::{Limits, ProbeError, Subject, is_nondeterministic, probe};
-use glomers_workbench::plan::Plan;
+use glomers_search::executor::Executor;
+use glomers_search::service::baseline::ProbeError;
+use glomers_search::sweep::limits::Limits;
+use glomers_search::sweep::probe::{Subject, is_nondeterministic, probe};
 
 use super::SweepArguments;
 use super::run::Test;

@@ -3,16 +3,16 @@
 use std::slice;
 use std::time::Duration;
 
+use glomers_platform::clock::Stopwatch;
 use glomers_protocol::text::escape;
-use glomers_workbench::executor::Executor;
-use glomers_workbench::internal::CaseRow;
-use glomers_workbench::search::sweep::SeedResult;
+use glomers_search::executor::Executor;
+use glomers_search::sweep::SeedResult;
+use glomers_search::sweep::rows::CaseRow;
 
 use super::budget::Budget;
 use crate::cli::error::CliError;
 use crate::cli::terminal::output;
 use crate::cli::terminal::search::{RunProgress, SearchProgress, Totals};
-use crate::platform::clock::Stopwatch;
 
 pub(super) struct Progress {
     counter: Counter,

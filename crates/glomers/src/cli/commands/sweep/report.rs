@@ -1,9 +1,10 @@
 //! The end of a sweep: its stored runs, its verdict, and how to continue.
 
-use glomers_workbench::executor::ExecuteError;
-use glomers_workbench::internal::Roster;
-use glomers_workbench::plan::Plan;
-use glomers_workbench::search::sweep::Report;
+use glomers_plan::Plan;
+use glomers_search::executor::ExecuteError;
+use glomers_search::sweep::Report;
+use glomers_search::sweep::effects::Roster;
+use glomers_store::sweep_file::shard::Shard;
 
 use super::SweepArguments;
 use super::examples::Example;
@@ -12,7 +13,6 @@ use super::summary::{Seeds, Summary};
 use crate::cli::error::CliError;
 use crate::cli::exit::ExitStatus;
 use crate::cli::terminal::output;
-use crate::store::sweep_file::shard::Shard;
 
 impl SweepArguments {
     /// Stores the examples, and prints the report.

@@ -5,11 +5,16 @@ use std::fs;
 use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
 
-use glomers_workbench::executor::Cancel;
-use glomers_workbench::internal::{Acceptance, Backlog, Campaign};
-use glomers_workbench::run::CheckedPlan;
-use glomers_workbench::search::sweep::{Results, SeedResult, Verdict};
-use glomers_workbench::verdict::Failure;
+use glomers_platform::{shell, signals};
+use glomers_run::CheckedPlan;
+use glomers_run::cancel::Cancel;
+use glomers_search::sweep::acceptance::Acceptance;
+use glomers_search::sweep::backlog::Backlog;
+use glomers_search::sweep::campaign::Campaign;
+use glomers_search::sweep::{Results, SeedResult, Verdict};
+use glomers_store::sweep_file::shard::Shard;
+use glomers_store::sweep_file::{Header, SweepFile, SweepFileError, TestIdentity};
+use glomers_verdict::Failure;
 
 use super::budget::{Budget, Deadline, Expiry};
 use super::examples::{Example, Examples};
@@ -19,10 +24,6 @@ use crate::cli::error::CliError;
 use crate::cli::settings::Settings;
 use crate::cli::terminal::output;
 use crate::execution::seeds::{self, UnstoredRun};
-use crate::platform::signals;
-use crate::store::sweep_file::shard::Shard;
-use crate::store::sweep_file::{Header, SweepFile, SweepFileError, TestIdentity};
-use crate::text::shell;
 
 /// A sweep gives up on a cluster that does not start in this many seeds. Each may take seconds.
 const MAX_FAILED_STARTS: u32 = 3;

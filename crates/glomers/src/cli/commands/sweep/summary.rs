@@ -14,12 +14,16 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use glomers_check::Validity;
-use glomers_check::internal::CompactSort;
-use glomers_workbench::internal::{Grid, Roster};
-use glomers_workbench::run::CheckedPlan;
-use glomers_workbench::search::exhaustive::Orders;
-use glomers_workbench::search::sweep::{Finding, Findings, Group};
+use glomers_check::{CompactSort, Validity};
+use glomers_platform::shell;
+use glomers_report::relations;
+use glomers_run::CheckedPlan;
+use glomers_search::exhaustive::Orders;
+use glomers_search::sweep::effects::Roster;
+use glomers_search::sweep::grid::Grid;
+use glomers_search::sweep::{Finding, Findings, Group};
+use glomers_store::rows::LatestRows;
+use glomers_store::sweep::{Coverage, Sweep};
 
 pub(crate) use self::seeds::Seeds;
 use super::ending::Ending;
@@ -29,10 +33,6 @@ use crate::cli::terminal::output;
 use crate::cli::terminal::results::github;
 use crate::cli::terminal::verdict::Format;
 use crate::execution::Report;
-use crate::report::relations;
-use crate::store::rows::LatestRows;
-use crate::store::sweep::{Coverage, Sweep};
-use crate::text::shell;
 
 /// A search that has ended, with its result and its stored runs.
 pub(crate) struct Summary<'a> {

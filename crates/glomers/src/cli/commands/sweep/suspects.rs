@@ -2,7 +2,7 @@
 
 use glomers_check::Value;
 use glomers_protocol::text::{count, escape};
-use glomers_workbench::internal::UnfinishedSeed;
+use glomers_search::sweep::backlog::UnfinishedSeed;
 
 const MAX_LISTED: usize = 3;
 

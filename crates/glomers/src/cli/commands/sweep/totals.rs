@@ -2,8 +2,8 @@
 
 use glomers_check::Validity;
 use glomers_protocol::text::{count, grouped};
-use glomers_workbench::search::sweep::{Finding, Findings, Report};
-use glomers_workbench::verdict::headline;
+use glomers_search::sweep::{Finding, Findings, Report};
+use glomers_verdict::headline;
 
 /// `Analysis invalid! 1 bug; stopped after 3 of 69 faults`. `None` unless the sweep has tried a
 /// planned fault of a service.

@@ -11,13 +11,14 @@ use std::io::{self, Write as _};
 use std::path::Path;
 
 use glomers_check::Validity;
+use glomers_diagnosis::additions::{is_central, source_lines};
+use glomers_diagnosis::source::SourceLine;
 use glomers_protocol::text;
-use glomers_workbench::internal::{SourceLine, is_central, source_lines};
+use glomers_store::summary::State;
 
 use super::RunResult;
 use crate::cli::terminal::{output, workflow};
 use crate::execution::Report;
-use crate::store::summary::State;
 
 /// How much of an explanation the summary quotes, in characters. GitHub refuses summaries above a
 /// megabyte.

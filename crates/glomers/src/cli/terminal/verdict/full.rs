@@ -1,13 +1,14 @@
 //! The complete explanation of a run, as `--verbose` and `glomers why` print it.
 
 use anstyle::Style;
+use glomers_diagnosis::additions::source_lines;
+use glomers_diagnosis::source::SourceLine;
+use glomers_diagnosis::trail::{Step, Trail};
 use glomers_protocol::text;
-use glomers_workbench::diagnosis::trail::{Step, Trail};
-use glomers_workbench::internal::{SourceLine, source_lines};
-use glomers_workbench::verdict::Warning;
+use glomers_report::why::{self, Call};
+use glomers_verdict::Warning;
 
 use crate::execution::Report;
-use crate::report::why::{self, Call};
 use crate::text::wrap;
 
 const BOLD: Style = Style::new().bold();

@@ -1,14 +1,15 @@
 //! The measurements of a run, as rows of a report.
 
 use glomers_check::{Validity, Value};
+use glomers_plan::expectation::Expectation;
+use glomers_platform::shell;
 use glomers_protocol::text::{count, grouped};
-use glomers_workbench::plan::expectation::Expectation;
-use glomers_workbench::verdict::OperationCounts;
+use glomers_store::run_directory::files;
+use glomers_text::size;
+use glomers_verdict::OperationCounts;
 use glomers_world::ClockKind;
 
 use crate::execution::Report;
-use crate::store::run_directory::files;
-use crate::text::{shell, size};
 
 type Row = (&'static str, String);
 

@@ -2,17 +2,15 @@
 
 use std::path::Path;
 
-use glomers_workbench::internal::has_single_fault;
-use glomers_workbench::plan::Plan;
-use glomers_workbench::regressions::fails;
-use glomers_world::ClockKind;
-use glomers_world::internal::has_virtual_time;
+use glomers_plan::Plan;
+use glomers_platform::{shell, system};
+use glomers_run::replay::triggers::has_single_fault;
+use glomers_search::regressions::fails;
+use glomers_store::run_directory::files;
+use glomers_store::run_directory::manifest::RunFile;
+use glomers_world::{ClockKind, has_virtual_time};
 
 use crate::execution::Report;
-use crate::platform::system;
-use crate::store::run_directory::files;
-use crate::store::run_directory::manifest::RunFile;
-use crate::text::shell;
 
 /// Where a run comes from. That decides whether `shrink` and `keep` are still to be done.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

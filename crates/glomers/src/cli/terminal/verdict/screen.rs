@@ -4,10 +4,11 @@
 //! are always counted at 80 columns, so a terminal of any size and a pipe get the same words.
 
 use glomers_check::{Finding, FindingKind, RemarkKind};
+use glomers_diagnosis::EvidenceKind;
+use glomers_diagnosis::additions::is_explained;
+use glomers_diagnosis::trail::{Step, Trail};
 use glomers_protocol::{NodeId, text};
-use glomers_workbench::diagnosis::EvidenceKind;
-use glomers_workbench::diagnosis::trail::{Step, Trail};
-use glomers_workbench::internal::{Policy, is_explained};
+use glomers_verdict::facts::Policy;
 
 use super::full::{self, sections};
 use super::steps::{self, Line, omitted};

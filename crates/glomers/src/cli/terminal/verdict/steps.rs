@@ -1,12 +1,12 @@
 //! The key steps of a trail as lines for one screen, with their source code.
 
-use glomers_check::internal::CompactSort;
+use glomers_check::CompactSort;
+use glomers_diagnosis::additions::{is_central, source_lines};
+use glomers_diagnosis::trail::{Step, Trail};
 use glomers_protocol::text;
-use glomers_workbench::diagnosis::trail::{Step, Trail};
-use glomers_workbench::internal::{is_central, source_lines};
+use glomers_report::why::Call;
 
 use super::full;
-use crate::report::why::Call;
 use crate::text::wrap::{self, PAGE_COLUMNS};
 
 /// A longer route, such as one to many nodes, does not widen the column of routes.

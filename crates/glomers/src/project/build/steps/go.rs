@@ -6,9 +6,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs, io};
 
+use glomers_launcher::pattern;
+
 use super::suites::{self, Suite, output_of};
 use crate::project::runners::split_case;
-use crate::text::pattern;
 
 /// The flags of `go help build` and `go help testflag`. `=` marks one with a value.
 const BUILD_FLAGS: &str = "a asan asmflags= buildmode= buildvcs compiler= cover covermode= \

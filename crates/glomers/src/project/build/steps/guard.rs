@@ -10,14 +10,13 @@ use std::process::{Command, Stdio};
 use std::sync::atomic::Ordering;
 use std::{fs, io};
 
+use glomers_platform::signals;
 use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, poll};
 use nix::sys::prctl::set_child_subreaper;
 use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::waitpid;
 use nix::unistd::Pid;
-
-use crate::platform::signals;
 
 const POLL_INTERVAL_MS: u8 = 10;
 /// A shell adds this to the number of the signal that has ended a program.

@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::{env, io};
 
+use glomers_platform::shell::quoted;
 use sha2::{Digest, Sha256};
 use tempfile::NamedTempFile;
 
 use crate::project::expansion::BUILD_FOLDER;
-use crate::text::shell::quoted;
 
 #[derive(Default)]
 pub(super) struct Suite {

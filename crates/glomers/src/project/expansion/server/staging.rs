@@ -6,15 +6,16 @@
 
 use std::path::{Path, PathBuf};
 
-use glomers_workbench::internal::{Variables, escape_placeholders, read_env_file};
-use glomers_workbench::plan::document::{Item, Mistake};
+use glomers_plan::cluster_file::template::escape_placeholders;
+use glomers_plan::cluster_file::variables::{Variables, read_env_file};
+use glomers_plan::document::{Item, Mistake};
+use glomers_platform::shell;
 use toml::de::DeTable;
 
 use super::{with_values, written_variables};
 use crate::project::expansion::{Expander, items};
 use crate::project::paths;
 use crate::project::servers::{self, INIT_FOLDER, ScriptOrder, Server};
-use crate::text::shell;
 
 /// Where the file of a variable `NAME_FILE` goes.
 const SECRETS_FOLDER: &str = "/run/secrets";

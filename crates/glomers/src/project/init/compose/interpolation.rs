@@ -4,7 +4,9 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use glomers_workbench::internal::{Variables, interpolate, read_env_file, split_reference};
+use glomers_plan::cluster_file::variables::{
+    Variables, interpolate, read_env_file, split_reference,
+};
 
 use crate::project::init::service::{ENV_EXAMPLES, Service};
 use crate::project::init::yaml::{Node, Problem};

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use glomers_workbench::internal::Variables;
+use glomers_plan::cluster_file::variables::Variables;
 
 use crate::project::init::yaml::{self, Node};
 use crate::project::paths;

@@ -3,11 +3,11 @@
 
 use std::path::Path;
 
-use glomers_workbench::internal::interpolate;
+use glomers_plan::cluster_file::variables::interpolate;
+use glomers_platform::shell;
 
 use super::Translation;
 use crate::project::servers;
-use crate::text::shell;
 
 /// The words that end a command of a shell.
 const OPERATORS: [&str; 7] = ["&&", "||", ";", "|", "&", ">", ">>"];

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use glomers_workbench::internal::split_reference;
+use glomers_plan::cluster_file::variables::split_reference;
 
 use super::Translation;
 use crate::project::paths;

@@ -98,8 +98,9 @@ impl Service {
 
 #[cfg(test)]
 mod tests {
+    use glomers_platform::shell;
+
     use super::*;
-    use crate::text::shell;
 
     fn read(line: &str) -> Option<Service> {
         of_docker_run(Path::new("/app"), &shell::split(line).unwrap())

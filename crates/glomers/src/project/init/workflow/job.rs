@@ -2,14 +2,14 @@
 
 use std::path::Path;
 
-use glomers_workbench::internal::Variables;
+use glomers_plan::cluster_file::variables::Variables;
+use glomers_platform::shell;
 
 use super::expression;
 use super::matrix::Entry;
 use crate::project::init::service::{Service, parse_ports};
 use crate::project::init::setup::{Setup, Step};
 use crate::project::init::yaml::{self, Node, Problem};
-use crate::text::shell;
 
 /// Takes the place of a repository's secret. It is valid as hex and as base64.
 pub(in crate::project::init) const STAND_IN: &str = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";

@@ -8,10 +8,10 @@ use std::sync::LazyLock;
 
 use nix::libc;
 
-use crate::internal::stalls::{DESCRIPTOR_CALLS, OTHER_CALLS, Point};
 use crate::linux::kernel::call::Call;
 use crate::linux::kernel::{arch, procfs};
 use crate::linux::state::tree::Tree;
+use crate::stalls::{DESCRIPTOR_CALLS, OTHER_CALLS, Point};
 
 /// The numbers of these calls, and whether each has a descriptor.
 static CALLS: LazyLock<BTreeMap<i64, bool>> = LazyLock::new(|| {

@@ -1,6 +1,5 @@
 //! Executes the instructions of a thread that has reached a breakpoint, one by one.
 
-use crate::internal::stalls::{Point, Site};
 use crate::linux::engine::probe::Probe;
 use crate::linux::kernel::arch::{
     Access, Control, Outline, Registers, is_supervisors, unlocked_update,
@@ -11,6 +10,7 @@ use crate::linux::kernel::{Id, Result, Tid, optional};
 use crate::linux::state::stalls::arms::Arms;
 use crate::linux::state::stalls::breakpoints::Breakpoints;
 use crate::linux::state::stalls::sampler::Sampler;
+use crate::stalls::{Point, Site};
 
 /// How far a thread gets into a function before it stalls anyway.
 const MAX_STEPS_INTO_CALL: u32 = 64;

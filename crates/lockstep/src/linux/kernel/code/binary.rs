@@ -10,7 +10,7 @@ use super::go_table::GoTable;
 use super::lines::{Line, Lines};
 use super::names::{Namespace, Origin, RUNTIMES, demangle, is_dispatcher};
 use super::unwind::FrameTable;
-use crate::internal::frames::Frame;
+use crate::frames::Frame;
 use crate::linux::kernel::elf::{DYNAMIC_SYMBOLS, Executable, SYMBOLS, Section};
 
 /// Each cached binary holds a descriptor.

@@ -14,7 +14,7 @@ use std::path::Path;
 
 use self::layout::{Instruction, Layout};
 use super::binary::Binary;
-use crate::internal::frames::Frame;
+use crate::frames::Frame;
 use crate::linux::kernel::elf::DYNAMIC_SYMBOLS;
 use crate::linux::kernel::memory::Memory;
 

@@ -10,7 +10,7 @@ use std::os::unix::fs::MetadataExt;
 use super::Code;
 use super::names::PYTHON;
 use super::python::Interpreter;
-use crate::internal::frames::Frame;
+use crate::frames::Frame;
 use crate::linux::kernel::Tid;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::kernel::memory::Memory;

@@ -5,8 +5,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::journal::{Change, Name};
-use crate::internal::losses::{Content, Loss};
 use crate::linux::models::handle::{FileKey, key_of};
+use crate::losses::{Content, Loss};
 
 /// The state of real paths before the failure.
 #[derive(Debug, Default)]

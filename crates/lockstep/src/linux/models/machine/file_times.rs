@@ -16,7 +16,7 @@ use std::sync::{Arc, Mutex};
 use super::inodes::nanoseconds;
 use super::lock;
 use super::paths::{below, bytes};
-use crate::internal::folders::{Checkout, REPOSITORY, is_result};
+use crate::folders::{Checkout, REPOSITORY, is_result};
 
 /// A longer pause ends a burst. Editing a source after its build takes longer than this.
 const MAX_PAUSE_NS: i128 = 50_000_000;

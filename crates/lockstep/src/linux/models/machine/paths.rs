@@ -27,9 +27,9 @@ pub(crate) use self::mounts::{Mount, MountKind, Mounts};
 pub(super) use self::owner::Owner;
 use self::walk::Walk;
 use super::replace_file;
-use crate::internal::used_files::{self, Use};
 use crate::linux::kernel::arch::PRIVATE_PREFIX_COUNT;
 use crate::outcome::Notice;
+use crate::used_files::{self, Use};
 
 pub(crate) const PROCESSES: &[u8] = b"/proc";
 

@@ -8,7 +8,7 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::Stack;
-use crate::internal::host::Miss;
+use crate::host::Miss;
 use crate::linux::kernel::sockets;
 use crate::linux::net::interfaces::ETHERNET_MTU;
 use crate::linux::net::options::{

@@ -7,7 +7,7 @@ use std::os::fd::OwnedFd;
 use nix::errno::Errno;
 
 use super::Stack;
-use crate::internal::host::Miss;
+use crate::host::Miss;
 use crate::linux::net::socket::{Connection, Inode, Phase, Route, State};
 use crate::linux::net::wire::{self, Wire};
 use crate::net::{Arrival, ConnectionError, ConnectionId, Port, SocketEvent};

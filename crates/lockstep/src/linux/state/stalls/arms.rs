@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::internal::stalls::{Point, Site, StallId};
+use crate::stalls::{Point, Site, StallId};
 
 /// A sampled site is given up once threads have passed it this often without enough hits.
 const MAX_MISSES: u32 = 3;

@@ -12,7 +12,6 @@ use std::os::unix::fs::FileExt;
 use nix::libc;
 
 use super::arms::Arms;
-use crate::internal::stalls::{Point, Restriction, StallId};
 use crate::linux::kernel::arch::{
     Access, BREAKPOINT, Control, MAX_INSTRUCTION_BYTES, Outline, outlines,
 };
@@ -22,6 +21,7 @@ use crate::linux::kernel::ptrace::only;
 use crate::linux::kernel::{Result, Tid, procfs};
 use crate::linux::models::futexes::AddressSpace;
 use crate::linux::models::rng::Rng;
+use crate::stalls::{Point, Restriction, StallId};
 
 /// The mappings are read again at growing intervals, up to this one.
 const LONGEST_SCAN_INTERVAL_NS: u64 = 500_000_000;

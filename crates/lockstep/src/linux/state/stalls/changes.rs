@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::internal::stalls::{CENSUS_CALLS, Point, Search};
+use crate::stalls::{CENSUS_CALLS, Point, Search};
 
 /// How many equal calls a census lists.
 const CENSUS_REPEATS: u32 = 3;

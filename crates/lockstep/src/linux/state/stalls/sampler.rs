@@ -7,11 +7,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::arms::{Arms, Sample};
-use crate::internal::stalls::{Point, Search, Site};
 use crate::linux::kernel::Id;
 use crate::linux::kernel::arch::{Access, Control, DEBUG_REGISTERS, Outline};
 use crate::linux::kernel::code::Origin;
 use crate::linux::models::rng::{Rng, Stream};
+use crate::stalls::{Point, Search, Site};
 
 /// The least time between two samples, and between two stalls.
 const INTERVAL_NS: u64 = 1_000_000;

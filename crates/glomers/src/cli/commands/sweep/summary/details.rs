@@ -2,8 +2,8 @@
 
 use glomers_check::Validity;
 use glomers_protocol::text::{count, escape, list};
-use glomers_workbench::internal::Unit;
-use glomers_workbench::search::sweep::Report;
+use glomers_search::sweep::Report;
+use glomers_search::sweep::report::Unit;
 
 use super::{Search, Seeds, Summary};
 

@@ -1,11 +1,11 @@
 //! The results of a search for `--format junit`.
 
-use glomers_workbench::internal::CaseTally;
+use glomers_report::junit::Case;
+use glomers_search::sweep::cases::CaseTally;
 
 use super::Summary;
 use crate::cli::error::CliError;
 use crate::cli::terminal::output;
-use crate::report::junit::Case;
 
 impl Summary<'_> {
     /// Prints the whole search as one test, and one more for each case that met a fault.

@@ -1,10 +1,10 @@
 //! The results of a search as a map, for `--format json` and `--format edn`.
 
 use glomers_check::Value;
-use glomers_workbench::search::sweep::Group;
+use glomers_search::sweep::Group;
+use glomers_store::sweep::Coverage;
 
 use super::{Search, Seeds, Summary};
-use crate::store::sweep::Coverage;
 
 type Entry = (&'static str, Value);
 

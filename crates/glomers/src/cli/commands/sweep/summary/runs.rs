@@ -4,9 +4,10 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use glomers_check::Validity;
-use glomers_check::internal::CompactSort;
-use glomers_workbench::search::sweep::{Finding, Group};
+use glomers_check::{CompactSort, Validity};
+use glomers_platform::{shell, signals};
+use glomers_report::relations;
+use glomers_search::sweep::{Finding, Group};
 
 use super::Summary;
 use crate::cli::commands::sweep::examples::{Example, Examples};
@@ -14,9 +15,6 @@ use crate::cli::error::CliError;
 use crate::cli::terminal::bar::Bar;
 use crate::cli::terminal::verdict::Format;
 use crate::execution::Report;
-use crate::platform::signals;
-use crate::report::relations;
-use crate::text::shell;
 
 /// How many steps of a run the page lists.
 const MAX_STEPS: usize = 10;

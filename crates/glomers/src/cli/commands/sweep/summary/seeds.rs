@@ -3,13 +3,16 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use glomers_workbench::internal::{CaseTable, Effects, Grid, PlanCoverage, Roster};
-use glomers_workbench::search::sweep::{Finding, Findings, Group, Report, SeedResult};
+use glomers_platform::shell;
+use glomers_search::sweep::cases::CaseTable;
+use glomers_search::sweep::coverage::PlanCoverage;
+use glomers_search::sweep::effects::{Effects, Roster};
+use glomers_search::sweep::grid::Grid;
+use glomers_search::sweep::{Finding, Findings, Group, Report, SeedResult};
+use glomers_store::sweep::{Coverage, NotableSeed, Sweep};
 
 use crate::cli::commands::sweep::suspects::Suspects;
 use crate::cli::commands::sweep::totals;
-use crate::store::sweep::{Coverage, NotableSeed, Sweep};
-use crate::text::shell;
 
 /// The seeds that a sweep has run, or that were merged from its files.
 #[derive(Default)]

@@ -9,7 +9,7 @@ use nix::errno::Errno;
 use super::copies::Copier;
 use super::layers::{Entry, Kind, Layer, Layers};
 use super::{Confinement, Intent, Lookup, as_path};
-use crate::internal::plain_path;
+use crate::plain_path;
 
 /// Linux's limit on the links in one path.
 const MAX_LINKS: usize = 40;

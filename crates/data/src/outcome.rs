@@ -1,0 +1,159 @@
+//! What a comparison of the data has found, and what it has left out. These types have only the
+//! names of tables and fields, and never a store's values.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use glomers_protocol::text::{count, grouped};
+use serde::{Deserialize, Serialize};
+
+/// A table or a field that is not as it is after an operation without faults.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Difference {
+    pub table: String,
+    /// `None` if the number of records differs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub field: Option<String>,
+    pub deviation: Deviation,
+    /// That number under the fault, and without it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub counts: Option<[usize; 2]>,
+}
+
+/// What became of the operation's usual change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Deviation {
+    Repeated,
+    Missing,
+    Other,
+}
+
+/// How far the data was compared after one fault.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct DataCheck {
+    pub is_compared: bool,
+    /// Why it was not compared, or only in part.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub gaps: BTreeSet<Gap>,
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub ignored: BTreeSet<IgnoredData>,
+}
+
+/// A reason for a limited comparison, or for none. [`Gap::sentence`] describes each.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Gap {
+    NoState,
+    ConstantState,
+    StateFailed,
+    Diverged,
+    NotRepeated,
+    NoReference,
+    NoOperation,
+    Fixture,
+    TestWentOn,
+    OtherWork,
+    Forgetful,
+    DirectCall,
+    ConcurrentRequests,
+    ShortWait,
+}
+
+/// A table or a field that has differed after a fault, but also does so without one.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct IgnoredData {
+    pub name: String,
+    pub variation: Variation,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Variation {
+    Time,
+    Generated,
+    Idle,
+}
+
+impl Difference {
+    /// `orders`, or `orders.price`.
+    pub fn name(&self) -> String {
+        match &self.field {
+            Some(field) => format!("{}.{field}", self.table),
+            None => self.table.clone(),
+        }
+    }
+
+    /// What it has in common with the same difference after another fault. No record and too few
+    /// records may come from different defects.
+    pub fn identity(&self) -> String {
+        let is_empty = matches!(self.counts, Some([0, _]));
+        format!("{} {} {is_empty}", self.name(), self.deviation as u8)
+    }
+}
+
+impl fmt::Display for Difference {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let name = self.name();
+        match (self.counts.map(|counts| counts.map(|it| it as u64)), self.deviation) {
+            (Some([0, usual]), _) => {
+                write!(formatter, "no record in `{name}`, not {}", grouped(usual))
+            }
+            (Some([actual, usual]), _) => {
+                write!(formatter, "{} in `{name}`, not {}", count(actual, "record"), grouped(usual))
+            }
+            (None, Deviation::Repeated) => write!(formatter, "`{name}` has changed more than once"),
+            (None, Deviation::Missing) => write!(formatter, "`{name}` is not updated"),
+            (None, Deviation::Other) => write!(formatter, "`{name}` has another value"),
+        }
+    }
+}
+
+impl DataCheck {
+    pub fn omitted(gap: Gap) -> Self {
+        Self { gaps: BTreeSet::from([gap]), ..Self::default() }
+    }
+}
+
+impl Gap {
+    /// What is not judged, and why. `faults` is a count with its noun.
+    pub fn sentence(self, faults: &str) -> String {
+        let (subject, reason) = match self {
+            Self::NoState => ("the data", "no host has the key `state`"),
+            Self::ConstantState => ("the data", "`state` shows none of the test's writes"),
+            Self::StateFailed => ("a database", "its `state` failed, or its host was down"),
+            Self::Diverged => ("the data", "the run does not repeat"),
+            Self::NotRepeated => ("the data", "the fault does not occur if the test is held"),
+            Self::NoReference => ("the data", "the run has several faults or executions at once"),
+            Self::NoOperation => ("the data", "the test had sent no request yet, or never ended"),
+            Self::Fixture => ("the data", "the fault met the test's own request to a database"),
+            Self::TestWentOn => {
+                ("the data", "the test got no reply from its own host, so it can't be held")
+            }
+            Self::OtherWork => ("the data", "the test sent other writes while it retried"),
+            Self::Forgetful => ("a database", "it restarted, and is volatile or has no files"),
+            Self::DirectCall => {
+                ("half-done work and wrong values", "the test calls the database itself")
+            }
+            Self::ConcurrentRequests => {
+                ("all but repeated writes", "the test had several requests in flight")
+            }
+            Self::ShortWait => {
+                ("late work in the test's process", "the test stops waiting too soon")
+            }
+        };
+        format!("{subject} after {faults}: {reason}")
+    }
+}
+
+impl Variation {
+    /// Why it is ignored.
+    pub fn reason(self) -> &'static str {
+        match self {
+            Self::Time => "a time that only the delay has changed",
+            Self::Generated => "varies between runs without faults",
+            Self::Idle => "changes while the service is idle",
+        }
+    }
+}

@@ -1,0 +1,67 @@
+//! What a run asks a launcher to do.
+
+use std::net::SocketAddrV4;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use glomers_world::Secrets;
+use serde::{Deserialize, Serialize};
+
+/// The first argument of the program when it is started as a launcher.
+pub const LAUNCHER_COMMAND: &str = "__launch-servers";
+
+/// The task that runs under faults.
+pub const RUN: &str = "run";
+/// The task that runs one of its cases instead.
+pub const CASE: &str = "case";
+/// The task that runs after the faults have healed.
+pub const CHECK: &str = "check";
+/// The task that prints a store's data. No server has a dot in its name.
+pub const STATE: &str = "data.state";
+
+/// The type of the message at which a launcher sends SIGTERM to its servers.
+pub const TERMINATE: &str = "terminate";
+
+/// The user and the group of unprivileged servers. Linux reserves this ID for a user who owns no
+/// files.
+pub const UNPRIVILEGED_ID: u32 = 65_534;
+
+/// How the launcher starts one server or task.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ServerCommand {
+    /// The server's name in the cluster file.
+    pub name: String,
+    /// The absolute path of its executable.
+    pub program: PathBuf,
+    /// Its arguments.
+    pub arguments: Vec<String>,
+    /// Environment variables, in addition to the launcher's.
+    pub variables: Vec<(String, String)>,
+    /// Whether it must not run as root.
+    pub is_unprivileged: bool,
+    /// An address to connect to, until that succeeds and is [announced](crate::Announcement).
+    pub probe: Option<SocketAddrV4>,
+    /// Its working directory, unless that is the host's own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory: Option<PathBuf>,
+    /// `Some` for a task, which runs on request instead of at the start: how long it may take.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timeout: Option<Duration>,
+    /// Whether the run may ask the launcher to terminate it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_deployed: bool,
+    /// For a task, the credentials of all hosts, which its messages must not quote.
+    #[serde(default, skip_serializing_if = "Secrets::is_empty")]
+    pub secrets: Secrets,
+}
+
+/// What the launcher needs to know for one execution, besides its command.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct CaseRequest {
+    /// The only case to run.
+    pub only: Option<String>,
+    /// The path of the results in JUnit XML.
+    pub results: Option<String>,
+    /// A timeout in place of the command's own.
+    pub timeout_ms: Option<u64>,
+}

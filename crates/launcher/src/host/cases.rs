@@ -1,0 +1,70 @@
+//! The cases of a test, with their messages and their times.
+//!
+//! - `tap`, `go`, `libtest` and `junit`: one reader for each format;
+//! - `output`: tries the first three on the output of each suite;
+//! - `text`: the text and the summary of a message;
+//! - `reports`: what a reader has found;
+//! - `selection`: the command that runs one case.
+
+mod go;
+mod junit;
+mod libtest;
+mod output;
+mod reports;
+mod selection;
+mod tap;
+mod text;
+
+use glomers_world::Secrets;
+
+use self::junit::Results;
+use self::output::Output;
+pub(super) use self::reports::Reports;
+pub(super) use self::selection::select;
+use crate::{GROUP_SEPARATOR, NESTED_CLASS_SEPARATOR, ServerCommand};
+
+/// Separates a case's class from its name, in JUnit XML.
+const CLASS_SEPARATOR: &str = "::";
+
+/// Reads the results of one execution.
+pub(super) struct Reader {
+    /// The time of the next lines, and finally of the execution's end.
+    pub(super) now_us: u64,
+    secrets: Secrets,
+    /// With these, the output is ignored.
+    results: Option<Results>,
+    output: Output,
+    /// When the current line began to arrive, if that was before its end.
+    line_start_us: Option<u64>,
+}
+
+impl Reader {
+    /// Call it before the command starts. `results` is the path of its JUnit XML.
+    pub(super) fn new(command: &ServerCommand, results: Option<String>) -> Self {
+        let secrets = command.secrets.clone();
+        let results = results.map(|path| Results::watch(command.directory.as_deref(), path));
+        Self { now_us: 0, secrets, results, output: Output::default(), line_start_us: None }
+    }
+
+    /// Call it if a part of the next line has arrived.
+    pub(super) fn begin_line(&mut self) {
+        self.line_start_us.get_or_insert(self.now_us);
+    }
+
+    pub(super) fn read(&mut self, line: &str) {
+        let start_us = self.line_start_us.take().unwrap_or(self.now_us);
+        if self.results.is_none() {
+            self.output.read(&text::sanitize(line, &self.secrets), start_us..self.now_us);
+        }
+    }
+
+    pub(super) fn finish(self) -> Reports {
+        match self.results {
+            Some(results) => results.read(self.now_us, &self.secrets),
+            None => self.output.finish(self.now_us),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

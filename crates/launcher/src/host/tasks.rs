@@ -1,0 +1,225 @@
+//! Runs a task for each message on stdin, and reports how it ended.
+
+use std::io::{self, BufRead, Stdin, Write};
+use std::os::fd::{AsFd, BorrowedFd};
+use std::os::unix::process::ExitStatusExt;
+use std::time::{Duration, Instant};
+
+use glomers_protocol::{ErrorCode, RpcError};
+use glomers_text::span::Span;
+use glomers_world::ExitStatus;
+use nix::fcntl::{FcntlArg, OFlag, fcntl};
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
+use serde_json::{Value, json};
+
+use super::cases::{self, Reader, Reports};
+use super::process::{Process, log};
+use super::{clock, failure, stacks};
+use crate::{
+    Announcement, CASE, CHECK, CaseRequest, CaseStatus, FailureStack, RUN, ServerCommand, SuiteEnd,
+    SuiteReport, TERMINATE,
+};
+
+/// The tasks of a host.
+pub(super) struct Tasks {
+    commands: Vec<ServerCommand>,
+    is_root: bool,
+    /// `None` if there is no task, or the input has ended.
+    input: Option<Stdin>,
+    /// The incomplete line at the end of the input.
+    line: Vec<u8>,
+    running: Vec<Execution>,
+}
+
+struct Execution {
+    request: Value,
+    process: Process,
+    start: Instant,
+}
+
+impl Tasks {
+    pub(super) fn new(
+        commands: Vec<ServerCommand>,
+        is_root: bool,
+        is_deployed: bool,
+    ) -> io::Result<Self> {
+        let input = (is_deployed || !commands.is_empty()).then(io::stdin);
+        if let Some(input) = &input {
+            fcntl(input, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
+        }
+        Ok(Self { commands, is_root, input, line: Vec::new(), running: Vec::new() })
+    }
+
+    /// The files to wait for.
+    pub(super) fn files(&self) -> impl Iterator<Item = BorrowedFd<'_>> {
+        let outputs = self.running.iter().filter_map(|execution| execution.process.output());
+        self.input.iter().map(AsFd::as_fd).chain(outputs)
+    }
+
+    /// The time until the next timeout.
+    pub(super) fn time_left(&self) -> Option<Duration> {
+        self.running.iter().map(Execution::time_left).min()
+    }
+
+    /// Reports the tasks that have ended, and starts the requested ones. Returns whether the
+    /// servers are asked to terminate.
+    pub(super) fn advance(&mut self, has_signal: bool) -> io::Result<bool> {
+        let mut must_terminate = false;
+        for mut execution in std::mem::take(&mut self.running) {
+            if !execution.advance(has_signal)? {
+                self.running.push(execution);
+            }
+        }
+        while let Some(input) = &self.input {
+            match input.lock().read_until(b'\n', &mut self.line) {
+                Ok(0) => self.input = None,
+                Ok(_) => {
+                    let request: Value = serde_json::from_slice(&std::mem::take(&mut self.line))?;
+                    if request["body"]["type"] == TERMINATE {
+                        must_terminate = true;
+                    } else {
+                        self.start(request)?;
+                    }
+                }
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(must_terminate)
+    }
+
+    fn start(&mut self, request: Value) -> io::Result<()> {
+        let command = self.commands.iter().find(|command| request["body"]["type"] == command.name);
+        let command = command.ok_or_else(|| io::Error::other(format!("no task for {request}")))?;
+        let wanted: Option<CaseRequest> = serde_json::from_value(request["body"]["cases"].clone())?;
+        let CaseRequest { only, results, timeout_ms } = wanted.clone().unwrap_or_default();
+        let single = self.commands.iter().find(|command| command.name == CASE).zip(only);
+        let single = single.and_then(|(single, case)| {
+            let explain = |reason: &String| {
+                let text = format!("running the whole suite instead of {case:?}, because {reason}");
+                log(format!("[{}] {text}\n", command.name).as_bytes());
+            };
+            cases::select(single, &case, results.is_some()).inspect_err(explain).ok()
+        });
+        let mut chosen = single.unwrap_or_else(|| command.clone());
+        chosen.name.clone_from(&command.name);
+        chosen.timeout = timeout_ms.map(Duration::from_millis).or(command.timeout);
+        let reader = wanted.map(|_| Reader::new(command, results));
+        match Process::start(chosen, self.is_root) {
+            Ok(mut process) => {
+                process.cases = reader;
+                self.running.push(Execution { request, process, start: clock::now() });
+                Ok(())
+            }
+            Err(error) => {
+                let text = format!("could not execute {}: {error}", command.program.display());
+                log(format!("[{}] {text}\n", command.name).as_bytes());
+                let error = RpcError::new(ErrorCode::ABORT, text);
+                report(&request, &command.name, Some(error), None, &[])
+            }
+        }
+    }
+}
+
+impl Execution {
+    fn timeout(&self) -> Duration {
+        self.process.command.timeout.unwrap_or_default()
+    }
+
+    fn time_left(&self) -> Duration {
+        self.timeout().saturating_sub(clock::now() - self.start)
+    }
+
+    /// Copies its output. Returns whether it has ended.
+    fn advance(&mut self, has_signal: bool) -> io::Result<bool> {
+        let status = if has_signal { self.process.child.try_wait()? } else { None };
+        if let Some(cases) = &mut self.process.cases {
+            cases.now_us = (clock::now() - self.start).as_micros() as u64;
+        }
+        self.process.copy_output()?;
+        if status.is_none() && !self.time_left().is_zero() {
+            return Ok(false);
+        }
+        let timeout = Span(self.timeout());
+        self.process.end_line();
+        let Process { command, lines, child, cases, .. } = &mut self.process;
+        let mut stacks = Vec::new();
+        let mut error = match status {
+            Some(status) if status.success() => None,
+            Some(status) => {
+                let output = lines.make_contiguous();
+                let text = failure::describe(&ExitStatus::from(status), output);
+                if [RUN, CHECK].contains(&command.name.as_str()) {
+                    stacks.extend(failure::stack(&text, output));
+                }
+                Some(RpcError::new(ErrorCode::ABORT, text))
+            }
+            None => {
+                // The task may have left its group.
+                let _ = killpg(Pid::from_raw(child.id().cast_signed()), Signal::SIGKILL);
+                child.kill().and_then(|()| child.wait())?;
+                let outcome = format!("did not end within {timeout}");
+                log(format!("[{}] {outcome}\n", command.name).as_bytes());
+                let text = failure::describe(&outcome, lines.make_contiguous());
+                Some(RpcError::new(ErrorCode::TIMEOUT, text))
+            }
+        };
+        let mut suite = None;
+        if let Some(reader) = cases.take() {
+            let (elapsed_us, reports) = (reader.now_us, reader.finish());
+            error = error.or_else(|| hidden_failure(&reports));
+            let end = match status {
+                None => SuiteEnd::TimedOut,
+                Some(status) if status.signal().is_some() => SuiteEnd::Killed,
+                Some(_) if reports.truncation.is_some() => SuiteEnd::Truncated,
+                Some(_) if reports.lacks_plan => SuiteEnd::Unplanned,
+                Some(_) => SuiteEnd::Complete,
+            };
+            // The last trace in the output may be that of any failed case.
+            if reports.cases.iter().any(|case| case.status != CaseStatus::Passed) {
+                stacks = stacks::of_cases(&reports.cases);
+            }
+            suite = Some(SuiteReport { cases: reports.cases, elapsed_us, end });
+        }
+        report(&self.request, &command.name, error, suite, &stacks).map(|()| true)
+    }
+}
+
+/// The error of a runner whose status of 0 does not reflect its results.
+fn hidden_failure(reports: &Reports) -> Option<RpcError> {
+    let failure = reports.cases.iter().find_map(|case| {
+        // In Go, the earlier entries may be mere logs.
+        let marked = case.messages.iter().find(|message| message.logged_from.is_none());
+        let message = marked.or(case.messages.last())?;
+        matches!(case.status, CaseStatus::Failed | CaseStatus::Unfinished)
+            .then(|| format!("{} failed: {}", case.name, message.summary))
+    });
+    let problem = failure.or_else(|| reports.truncation.clone())?;
+    Some(RpcError::new(ErrorCode::ABORT, format!("exited with status 0, but {problem}")))
+}
+
+/// Announces the end of a task, and replies if its request expects that.
+fn report(
+    request: &Value,
+    task: &str,
+    error: Option<RpcError>,
+    suite: Option<SuiteReport>,
+    stacks: &[FailureStack],
+) -> io::Result<()> {
+    // The stacks share the write of the announcement, so that they add no call to the run.
+    let end = if error.is_none() { Announcement::Succeeded } else { Announcement::Failed };
+    log(format!("{}{}\n", stacks::to_log(stacks), end(task)).as_bytes());
+    let Some(id) = request["body"].get("msg_id") else { return Ok(()) };
+    let mut body = match error {
+        Some(error) => json!({ "type": "error", "code": error.code, "text": error.text }),
+        None => json!({ "type": format!("{task}_ok") }),
+    };
+    if let Some(SuiteReport { cases, elapsed_us, end }) = suite {
+        (body["cases"], body["elapsed_us"], body["end"]) =
+            (json!(cases), json!(elapsed_us), json!(end));
+    }
+    body["in_reply_to"] = id.clone();
+    let reply = json!({ "src": request["dest"], "dest": request["src"], "body": body });
+    io::stdout().write_all(format!("{reply}\n").as_bytes())
+}

@@ -1,0 +1,33 @@
+//! Replaces `signals` on platforms without signals, such as WebAssembly. There, the host ends the
+//! program.
+
+use std::io;
+use std::sync::LazyLock;
+use std::sync::atomic::AtomicUsize;
+
+use glomers_run::cancel::Cancel;
+use glomers_world::World;
+
+pub(crate) fn watch() -> &'static AtomicUsize {
+    static NEVER: AtomicUsize = AtomicUsize::new(0);
+    &NEVER
+}
+
+pub(crate) fn cancel() -> &'static Cancel {
+    static NEVER: LazyLock<Cancel> = LazyLock::new(Cancel::default);
+    &NEVER
+}
+
+pub(crate) fn is_status_wanted() -> bool {
+    false
+}
+
+pub(crate) fn ask_for_status() {}
+
+pub(crate) struct Wake;
+
+impl Wake {
+    pub(crate) fn on_signal(_: &mut World) -> io::Result<Self> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+}

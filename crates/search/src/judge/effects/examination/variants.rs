@@ -1,0 +1,111 @@
+//! The further runs without the fault, which show what is noise.
+
+use glomers_data::noise::Noise;
+use glomers_data::reading::Data;
+use glomers_plan::Plan;
+use glomers_plan::cluster_file::TEST;
+use glomers_workloads::test_program::execution;
+
+use super::Examination;
+use crate::judge::baselines::{varied, with_varied_servers};
+use crate::judge::effects::Stop;
+use crate::judge::effects::encounter::Encounter;
+use crate::judge::effects::operation::Steps;
+use crate::judge::effects::readings::{self, Cut, Wait};
+
+impl Examination<'_, '_> {
+    pub(super) fn learn_from_seed(
+        &mut self,
+        noise: &mut Noise,
+        after: &Data,
+        wait: Wait,
+    ) -> Result<(), Stop> {
+        let execution = self.encounter.case.execution.index;
+        let Some(other) = self.read_variant(&varied(self.usual_plan), execution, None, wait)?
+        else {
+            return Ok(());
+        };
+        let of_servers = with_varied_servers(self.usual_plan);
+        noise.learn_from_seed(after, &other);
+        if noise.has_generated_fields()
+            && self.has_usual_input()
+            && let Some(other) = self.read_variant(&of_servers, execution, None, wait)?
+        {
+            noise.learn_from_servers(after, &other);
+        }
+        Ok(())
+    }
+
+    /// Whether the servers have got the same input from the test's host with and without the fault.
+    /// That is unknown if this host also answers requests.
+    fn has_usual_input(&self) -> bool {
+        let mut receivers = self.usual_run.exchanges.iter().map(|it| it.request.dest.as_str());
+        self.encounter.has_usual_requests() && !receivers.any(|receiver| receiver == TEST)
+    }
+
+    pub(super) fn learn_from_repetition(
+        &mut self,
+        noise: &mut Noise,
+        step: usize,
+        first: [&Data; 2],
+        wait: Wait,
+    ) -> Result<(), Stop> {
+        if let Some(before) = self.read_repetition(Some(step), wait)?
+            && let Some(after) = self.read_repetition(None, wait)?
+        {
+            noise.learn_from_repetition(first, [&before, &after]);
+        }
+        Ok(())
+    }
+
+    /// `before` is the data that a service leaves if the test is held before this step.
+    pub(super) fn learn_from_pending_work(
+        &mut self,
+        noise: &mut Noise,
+        step: usize,
+        before: &Data,
+        wait: Wait,
+    ) -> Result<(), Stop> {
+        let at_start = readings::data(&*self.replay(self.cut_before(step), Wait::None)?);
+        noise.learn_from_pending_work(at_start.as_ref(), before);
+
+        // That work may take numbers from a sequence too.
+        if let Some(at_start) = at_start.filter(|_| noise.has_pending_work())
+            && let Some(start) = self.read_repetition(Some(step), Wait::None)?
+            && let Some(end) = self.read_repetition(Some(step), wait)?
+        {
+            noise.learn_from_repetition([&at_start, before], [&start, &end]);
+        }
+        Ok(())
+    }
+
+    /// Like `read_variant`, in a second execution of the test.
+    fn read_repetition(&mut self, step: Option<usize>, wait: Wait) -> Result<Option<Data>, Stop> {
+        if self.usual_plan.test_options().runs_once || !self.run.earlier.is_empty() {
+            return Ok(None);
+        }
+        let plan = Plan { operations: Some(vec![execution(0); 2]), ..self.usual_plan.clone() };
+        let plan = Plan { time_limit: plan.time_limit + self.encounter.usual.end, ..plan };
+        self.read_variant(&plan, 1, step, wait)
+    }
+
+    /// The data before a step, or else after the operation, in one execution of another run without
+    /// the fault. `None` if that run does not get there.
+    fn read_variant(
+        &mut self,
+        plan: &Plan,
+        execution: usize,
+        step: Option<usize>,
+        wait: Wait,
+    ) -> Result<Option<Data>, Stop> {
+        let (run, Encounter { usual, operation, .. }) =
+            (&*self.baselines.run(plan.clone(), self.runs)?, self.encounter);
+        let Some(steps) = Steps::of(run, execution, self.layout, self.parts) else {
+            return Ok(None);
+        };
+        let end = steps.after(steps.counterpart(usual, operation.usual.end));
+        let wait = wait.delayed(end.saturating_sub(self.cut_after().at));
+        let at = step.map_or(end, |step| steps.before(steps.counterpart(usual, step)));
+        Ok(readings::data(&*self.replay(Cut { plan, run, at, ..self.cut_after() }, wait)?))
+    }
+}

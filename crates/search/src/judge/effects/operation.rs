@@ -1,0 +1,255 @@
+//! Finds the operation that a fault has met, and the test's retries of it.
+//!
+//! A retry is whatever the test sends until it rejoins its sequence of requests without the fault.
+//! The traffic only decides where the test is held. The data then decides what has happened.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::time::Duration;
+
+use glomers_plan::cluster_file::TEST;
+use glomers_run::account::Account;
+use glomers_run::nemeses::REACTION_TIME;
+use glomers_run::requests::{Entry, Exchange};
+use glomers_run::test_host::CaseRun;
+use glomers_wire::name;
+use glomers_wire::status::Status;
+
+use crate::judge::baselines::FixedParts;
+
+/// A case that retries waits at least this long before it ends. On the test's own host, the next
+/// case may send its request before the launcher has read that end.
+const MIN_ROUND_TRIP: Duration = Duration::from_micros(50);
+
+/// Where the application runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Layout {
+    /// On other hosts, or as a library of the test. All requests of the test's host are steps.
+    Remote,
+    /// On a port of the test's own host. That host's requests to others are the application's.
+    Embedded,
+}
+
+/// One request of the test.
+pub(super) struct Step<'a> {
+    pub(super) name: String,
+    pub(super) exchange: &'a Exchange,
+}
+
+/// The requests of one execution of the test, in their order.
+pub(super) struct Steps<'a> {
+    pub(super) all: Vec<Step<'a>>,
+    layout: Layout,
+    /// When the execution has ended.
+    pub(super) end: Duration,
+}
+
+/// The request that a fault has met, in the runs with and without it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Operation {
+    /// Its steps without the fault. There are several if the test has sent them concurrently.
+    pub(super) usual: Range<usize>,
+    /// Under the fault, its steps and their retries end at this index.
+    pub(super) actual_end: usize,
+    /// Whether the test has then gone on as it does without the fault.
+    pub(super) has_rejoined: bool,
+}
+
+impl Layout {
+    /// The layout in a case, up to a time.
+    pub(super) fn of(run: &Account, case: &CaseRun, until: Duration) -> Self {
+        let is_call = |it: &Entry| it.src.as_str() == TEST && it.dest.as_str() != TEST;
+        let is_served = |(index, own): (usize, &Exchange)| {
+            let replied_at = own.reply.map_or(Duration::MAX, |reply| reply.sent_at);
+            let later = run.exchanges[index + 1..].iter().map(|exchange| &exchange.request);
+            is_own(&own.request) && later.take_while(|it| it.at < replied_at).any(is_call)
+        };
+
+        // The start of a case is only an estimate, so a request that is in flight then counts too.
+        let has_begun = run.exchanges.iter().any(|Exchange { request, reply, .. }| {
+            let end = reply.map_or(request.at, |reply| reply.sent_at);
+            is_own(request) && request.at < until && case.period.start <= end
+        });
+        if has_begun && run.exchanges.iter().enumerate().any(is_served) {
+            Self::Embedded
+        } else {
+            Self::Remote
+        }
+    }
+}
+
+/// Whether a case has yet to send its first request to an application in the test. Until then, its
+/// requests to a store only prepare the data.
+pub(in crate::judge) fn is_preparing(run: &Account, case: &CaseRun, time: Duration) -> bool {
+    Layout::of(run, case, time) == Layout::Remote
+        && Layout::of(run, case, case.period.end) == Layout::Embedded
+}
+
+/// The ports of the test's host that an application there calls while it answers the test.
+pub(super) fn mock_ports(exchanges: &[Exchange]) -> Vec<u16> {
+    let own = Vec::from_iter(exchanges.iter().filter(|exchange| is_own(&exchange.request)));
+    let mut ports = BTreeSet::new();
+    for (index, outer) in own.iter().enumerate() {
+        let Some((arrived_at, reply)) = outer.arrived_at.zip(outer.reply) else { continue };
+        let during = own[index + 1..].iter().take_while(|inner| inner.request.at < reply.sent_at);
+        let calls = during.filter(|it| it.port != outer.port && it.request.at >= arrived_at);
+        ports.extend(calls.map(|call| call.port));
+    }
+    Vec::from_iter(ports)
+}
+
+/// Whether an exchange is a request of the test to the application on its own host.
+pub(super) fn is_to_application(exchange: &Exchange, mocks: &[u16]) -> bool {
+    is_own(&exchange.request) && !mocks.contains(&exchange.port)
+}
+
+fn is_own(request: &Entry) -> bool {
+    request.src.as_str() == TEST && request.dest.as_str() == TEST
+}
+
+impl Step<'_> {
+    pub(super) fn at(&self) -> Duration {
+        self.exchange.request.at
+    }
+
+    pub(super) fn replied_at(&self) -> Option<Duration> {
+        self.exchange.reply.map(|reply| reply.sent_at)
+    }
+
+    /// Whether it may be an attempt of another step. Encrypted requests have no names to compare.
+    fn is_like(&self, other: &Self) -> bool {
+        self.name == other.name || name::is_opaque(&self.name) && name::is_opaque(&other.name)
+    }
+}
+
+impl<'a> Steps<'a> {
+    /// Those of the execution with this index, if it has ended.
+    pub(super) fn of(
+        run: &'a Account,
+        execution: usize,
+        layout: Layout,
+        parts: &FixedParts,
+    ) -> Option<Self> {
+        let case = run.test.cases.iter().find(|case| case.execution.index == execution)?;
+        let completion = run.test.history.iter().find(|entry| entry.index == case.completion)?;
+        let end = Duration::from_nanos(completion.time_ns);
+        let mocks = mock_ports(&run.exchanges);
+        let is_step = |Step { exchange, .. }: &Step<'_>| {
+            let request = &exchange.request;
+            request.src.as_str() == TEST
+                && (layout == Layout::Remote || is_to_application(exchange, &mocks))
+                && !request.content.is_preparation
+                && (case.execution.start..=end).contains(&request.at)
+        };
+        let named = run.exchanges.iter().zip(parts.names(&run.exchanges));
+        let all = named.map(|(exchange, name)| Step { name, exchange }).filter(is_step).collect();
+        Some(Self { all, layout, end })
+    }
+
+    /// The last moment at which the test has not sent the step with this index.
+    pub(super) fn before(&self, index: usize) -> Duration {
+        self.all.get(index).map_or(self.end, |step| step.at().saturating_sub(REACTION_TIME))
+    }
+
+    /// When to hold the test, so that it does nothing after the steps before this index. An
+    /// embedded application shares its host with the teardown, so it must not even reply.
+    pub(super) fn after(&self, index: usize) -> Duration {
+        let replied_at = self.all[..index].last().and_then(Step::replied_at);
+        match replied_at.filter(|_| self.layout == Layout::Embedded) {
+            Some(at) => self.before(index).min(at.saturating_sub(REACTION_TIME)),
+            None => self.before(index),
+        }
+    }
+
+    /// The index that a step of another run has here, by its name and its count. Without such a
+    /// step, that is the end.
+    pub(super) fn counterpart(&self, other: &Steps<'_>, index: usize) -> usize {
+        let Some(Step { name, .. }) = other.all.get(index) else { return self.all.len() };
+        let earlier = other.all[..index].iter().filter(|step| step.name == *name).count();
+        let mut own = (0..self.all.len()).filter(|&index| self.all[index].name == *name);
+        own.nth(earlier).unwrap_or(index.min(self.all.len()))
+    }
+
+    /// The step with this index, and all that are in flight together with it.
+    fn group(&self, index: usize) -> Range<usize> {
+        let mut start = 0;
+        let mut busy_until = Duration::ZERO;
+        for (position, step) in self.all.iter().enumerate() {
+            if step.at() >= busy_until {
+                if position > index {
+                    return start..position;
+                }
+                start = position;
+            }
+            busy_until = busy_until.max(step.replied_at().unwrap_or_default());
+        }
+        start..self.all.len()
+    }
+}
+
+impl Operation {
+    /// The last operation that the test has begun before `start`. Until then, both runs are equal.
+    pub(super) fn find(
+        usual: &Steps<'_>,
+        actual: &Steps<'_>,
+        start: Duration,
+        case: &CaseRun,
+    ) -> Option<Self> {
+        let index = usual.all.partition_point(|step| step.at() < start).checked_sub(1)?;
+        let group = usual.group(index);
+        let own = &usual.all[group.clone()];
+        let following = &usual.all[group.end..];
+        let first_end = group.end.min(actual.all.len());
+
+        // How far the test follows its usual sequence from an index on. The end counts as a step.
+        let agreement = |end: usize| {
+            let rest = &actual.all[end..];
+            let common = rest.iter().zip(following).take_while(|(a, b)| a.name == b.name).count();
+            common + usize::from(common == rest.len() && common == following.len())
+        };
+
+        // A later request with the same name may be a retry, until one has clearly succeeded.
+        let mut ends = vec![first_end];
+        let mut is_done = actual.all[group.start.min(first_end)..first_end].iter().all(|step| {
+            let is_undisturbed = step.replied_at().is_some_and(|at| at < start);
+            is_undisturbed && step.exchange.status().is_some() || has_succeeded(step, own)
+        });
+        for (position, step) in actual.all.iter().enumerate().skip(first_end) {
+            if is_done || step.at() + MIN_ROUND_TRIP > case.period.end {
+                break;
+            }
+            let Some(first) = own.iter().find(|first| first.is_like(step)) else { continue };
+            // If the case's end is unknown, the next case may begin with such a request.
+            let is_in_case = !(case.is_shared && case.has_failed())
+                || step.exchange.digest == first.exchange.digest
+                || agreement(position + 1) > following.len();
+            if is_in_case {
+                ends.push(position + 1);
+                is_done = own.len() == 1 && has_succeeded(step, own);
+            }
+        }
+
+        let best = ends.iter().copied().rev().max_by_key(|&end| agreement(end))?;
+        if agreement(best) > 0 {
+            return Some(Self { usual: group, actual_end: best, has_rejoined: true });
+        }
+        // The test has given up. Only its immediate retries are sure to belong to the operation.
+        let retries = ends.iter().zip(first_end..).take_while(|(end, next)| **end == *next).count();
+        Some(Self { usual: group, actual_end: ends[retries - 1], has_rejoined: false })
+    }
+
+    pub(super) fn is_concurrent(&self) -> bool {
+        self.usual.len() > 1
+    }
+}
+
+/// Whether an attempt has got the status that its step gets without the fault. In an unknown
+/// protocol, any reply may be an error.
+fn has_succeeded(attempt: &Step<'_>, usual: &[Step<'_>]) -> bool {
+    let status = attempt.exchange.status();
+    matches!(status, Some(Status::Http(_) | Status::Success))
+        && usual.iter().any(|step| step.name == attempt.name && step.exchange.status() == status)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,64 @@
+use std::time::Duration;
+
+use super::*;
+use crate::service::survey::Context;
+
+/// A request that its receiver syncs.
+fn write(src: &str, dest: &str, words: &str, context: Context) -> Point {
+    Point {
+        kind: PointKind::Request,
+        src: src.into(),
+        dest: dest.into(),
+        words: words.to_owned(),
+        occurrences: vec![(1, Duration::ZERO), (2, Duration::ZERO), (3, Duration::ZERO)],
+        is_answered: true,
+        causes_sync: true,
+        after_kill_of: None,
+        context,
+    }
+}
+
+fn within(route: &str) -> Context {
+    Context { within: Some(route.to_owned()), is_serving: true, ..Context::default() }
+}
+
+#[test]
+fn only_the_retries_of_the_code_under_test_are_lost() {
+    for (src, words, has_sleep, expected) in [
+        ("api", "POST /charges", true, true),
+        ("api", "commit", false, false),
+        (TEST, "POST /orders", false, false),
+        (TEST, "SADD jobs", false, true),
+        (TEST, "SADD jobs", true, false),
+    ] {
+        let point = write(src, "server", words, Context { has_sleep, ..Context::default() });
+        let survey = Survey { stores: [point.dest.clone()].into(), ..Survey::default() };
+        assert_eq!(loses_retries(&survey, &point), expected, "{point}");
+        let is_to_application = src == TEST;
+        assert!(!(is_to_application && loses_retries(&Survey::default(), &point)), "{point}");
+    }
+}
+
+#[test]
+fn the_work_of_an_embedded_application_precedes_its_fixtures() {
+    let read =
+        |words, route| Point { causes_sync: false, ..write(TEST, "db", words, within(route)) };
+    let order = write(TEST, "db", "INSERT INTO orders", within("POST /orders"));
+    let points = vec![
+        write(TEST, "db", "CREATE TABLE orders", Context::default()),
+        read("SELECT … FROM prices", "POST /orders"),
+        order.clone(),
+        read("SELECT … FROM orders", "GET /orders"),
+        Point { kind: PointKind::Sync, ..order },
+    ];
+    let survey = Survey { points, ..Survey::default() };
+    let mut ranking = Ranking::new(&survey, false);
+    let mut pass = |index: usize, action| ranking.trial(&survey.points[index], action).pass;
+
+    let (likely, rest) = (Pass::Likely, Pass::Rest);
+    assert_eq!(
+        [0, 1, 2, 3].map(|it| pass(it, Action::LoseReply)),
+        [likely, rest, Pass::First, rest]
+    );
+    assert_eq!([0, 1, 2, 3].map(|it| pass(it, Action::LoseRequest)), [rest, likely, likely, rest]);
+}
