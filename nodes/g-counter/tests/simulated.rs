@@ -44,8 +44,8 @@ fn maelstrom_agrees() {
 }
 
 #[test]
-fn the_same_seed_gives_the_same_run_to_the_byte() {
-    stressed(&nemeses::all()).seed(7).assert_deterministic(GCounterServer::router);
+fn a_run_under_all_faults_is_valid_and_deterministic() {
+    stressed(&nemeses::all()).seed(7).assert_deterministic(GCounterServer::router).assert_valid();
 }
 
 #[test]

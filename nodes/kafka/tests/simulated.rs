@@ -68,6 +68,19 @@ fn a_log_on_two_nodes_with_few_messages() {
 }
 
 #[test]
+fn two_partitioned_nodes_serve_each_kind_of_client() {
+    let partitioned = || rough(&["partition"], 6);
+    for simulation in [
+        partitioned(),
+        partitioned().mode(Mode::Compat),
+        partitioned().setting("sub-via", "subscribe"),
+        partitioned().setting("max-txn-length", "4"),
+    ] {
+        assert_available(simulation.run(Broker::router).assert_valid());
+    }
+}
+
+#[test]
 #[ignore = "full: takes long"]
 fn a_partition_changes_nothing() {
     let outcome = challenge(2).nemesis(&["partition"], Duration::from_secs(4)).run(Broker::router);
@@ -128,6 +141,6 @@ fn every_node_answers_whatever_the_network_does() {
 }
 
 #[test]
-fn the_same_seed_gives_the_same_run_to_the_byte() {
-    rough(&nemeses::all(), 6).assert_deterministic(Broker::router);
+fn a_run_under_all_faults_is_valid_and_deterministic() {
+    rough(&nemeses::all(), 6).assert_deterministic(Broker::router).assert_valid();
 }

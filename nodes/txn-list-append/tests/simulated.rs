@@ -77,8 +77,10 @@ fn a_thousand_transactions_a_second_are_committed() {
 }
 
 #[test]
-fn the_same_seed_gives_the_same_run() {
+fn a_run_with_partitions_and_kills_is_valid_and_deterministic() {
     cluster(7)
         .latency(5.0, LatencyDistribution::Exponential)
-        .assert_deterministic(ListServer::router);
+        .nemesis(&["partition", "kill"], Duration::from_secs(2))
+        .assert_deterministic(ListServer::router)
+        .assert_valid();
 }
