@@ -7,6 +7,7 @@
 //! suite asks for that, which would double its write.
 
 mod build;
+mod marks;
 
 use std::io::ErrorKind;
 use std::net::TcpListener;
@@ -14,13 +15,18 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::{env, fs};
 
+use glomers_workbench::simulation::records;
+use glomers_workbench::trace;
 use ignore::WalkBuilder;
+use serde_json::Value;
 
 use crate::support::requirements::{is_installed, skip};
 use crate::support::{Ended, Sandbox, compile, has_virtual_time};
 
 /// A sweep mentions this if the run of one case selects anything else.
 const SELECTION_PROBLEM: &str = "command `case`";
+/// With `repeat = false`, this executes the suite once.
+const ONE_RUN: &str = "test --nemesis none --time-limit 0.1 --recovery-time 0";
 const SUITE_IN_JAVASCRIPT: &str = include_str!("bank.test.js");
 
 /// A project with Redis in its Compose file, if a program succeeds with an argument.
@@ -63,10 +69,30 @@ fn set_variable(test: &mut toml::Table, name: &str) {
     variables.as_table_mut().expect("it is a table").insert(name.to_owned(), "1".into());
 }
 
-/// Sweeps the first seeds of the plan, with a variable that the suite reads.
-fn sweep_with(sandbox: &Sandbox, variable: &str, seeds: &str) -> Ended {
-    change_test(sandbox, |test| set_variable(test, variable));
-    sandbox.glomers(format!("sweep changed.toml --strategy points --seeds {seeds}"))
+/// Sweeps the first seeds of the plan, which begins with a lost reply in each case that writes.
+/// Kills and overlap are ruled out, because the probe would execute the suite for them.
+fn sweep_lost_replies(sandbox: &Sandbox, file: &str, seeds: u64) -> Ended {
+    let text = fs::read_to_string(sandbox.path().join(file)).expect("it is written");
+    sandbox.write("resets.toml", text.replace("[host.cache]", "[host.cache]\nfaults = ['reset']"));
+    let options = "--strategy points --concurrency 1 --format json";
+    sandbox.glomers(format!("sweep resets.toml {options} --seeds 0..{seeds}"))
+}
+
+/// Executes the suite once, with these items in the key `tests`.
+fn run_items(sandbox: &Sandbox, items: &[&str]) -> Ended {
+    change_test(sandbox, |test| {
+        set_items(test, items);
+        test.insert("repeat".to_owned(), false.into());
+    });
+    sandbox.glomers(format!("{ONE_RUN} --cluster changed.toml"))
+}
+
+/// The cases of the first execution in the latest run.
+fn executed_cases(sandbox: &Sandbox) -> Vec<Value> {
+    let journal = fs::read(sandbox.run_directory().join("run.journal")).expect("it is stored");
+    let reply = trace::messages(records(&journal)).find(|it| it.kind() == Some("run_ok"));
+    let body = reply.and_then(|reply| reply.parse_body()).expect("an execution has passed");
+    body["cases"].as_array().expect("it has cases").clone()
 }
 
 /// Moves the project's Redis to a port at which a socket of the real machine listens.
@@ -87,64 +113,110 @@ fn listen_at_address_of_redis(sandbox: &Sandbox) -> TcpListener {
     server
 }
 
-/// What [`check`] expects of a project.
-struct Expected<'a> {
-    runner: &'a str,
+/// A project with a suite of this folder, and what is expected of its runner.
+struct Suite {
+    sandbox: Sandbox,
+    runner: &'static str,
     /// A case that writes, as reports name it.
-    case: &'a str,
+    case: &'static str,
     /// Where a lost reply fails the suite: the end of a file's path, and a line.
-    position: (&'a str, u32),
+    position: (&'static str, u32),
     /// Items of the key `tests` that select one case each. The first case writes.
-    items: [&'a str; 2],
+    items: [&'static str; 2],
     /// An item that selects nothing.
-    absent: &'a str,
+    absent: &'static str,
 }
 
-#[track_caller]
-fn check(project: Option<Sandbox>, expected: &Expected<'_>) {
-    let &Expected { runner, case, position: (file, line), items, absent } = expected;
-    let Some(sandbox) = project else { return };
-    let real_server = listen_at_address_of_redis(&sandbox);
-    sandbox.glomers("init").expect_code(0).expect_noted(&[&format!("runner {runner}")]);
+impl Suite {
+    fn assert_is_detected_and_passes(&self) {
+        let &Self { ref sandbox, runner, case, position: (file, line), items, absent } = self;
+        let real_server = listen_at_address_of_redis(sandbox);
+        sandbox.glomers("init").expect_code(0).expect_noted(&[&format!("runner {runner}")]);
 
-    // The plan begins with a lost reply in each case that writes.
-    let correct = sandbox.glomers("sweep --strategy points --seeds 0..2");
-    correct.expect_code(0).expect_said(&["2 interrupted", "data compared after 2 of 2", case]);
-    assert!(!correct.stdout.contains(SELECTION_PROBLEM), "{}", correct.stdout);
+        let correct = sweep_lost_replies(sandbox, "cluster.toml", 2);
+        let results: Value = correct.expect_code(0).stdout.parse().expect("it is JSON");
+        let cases = results["cases"].as_array().expect("it has cases");
+        assert_eq!(cases.iter().filter(|it| it["interrupted"] == 1).count(), 2, "{results}");
+        assert_eq!(results["coverage"]["data-compared"], 2, "{results}");
+        correct.expect_noted(&[case]);
+        assert!(!correct.stderr.contains(SELECTION_PROBLEM), "{}", correct.stderr);
 
-    let log = sandbox.read("node-logs/test.log");
-    assert_each_line(&log, "stack of failure", &format!(r#"{file}","line":{line}"#));
+        let log = sandbox.read("node-logs/test.log");
+        assert_each_line(&log, "stack of failure", &format!(r#"{file}","line":{line}"#));
 
-    change_test(&sandbox, |test| {
-        set_items(test, &items);
-        set_variable(test, "RETRY");
-    });
-    let retrying = sandbox.glomers("sweep changed.toml --strategy points --seeds 0..1");
-    retrying.expect_code(2).expect_said(&["2 cases", "takes effect twice"]);
+        run_items(sandbox, &items).expect_code(0);
+        let selected = executed_cases(sandbox);
+        let passed = selected.iter().filter(|it| it["status"] == "passed");
+        assert_eq!(passed.count(), 2, "{selected:?}");
 
-    change_test(&sandbox, |test| set_items(test, &[items[1], absent]));
-    let misspelled = sandbox.glomers("test --cluster changed.toml --nemesis none --time-limit 1");
-    let report = [misspelled.stdout, misspelled.stderr].concat();
-    let name = absent.rsplit([':', '#', '.']).next().expect("it has a name");
-    assert!(misspelled.code != Some(0) && report.contains(name), "{report}");
+        let misspelled = run_items(sandbox, &[items[1], absent]);
+        let report = [misspelled.stdout, misspelled.stderr].concat();
+        let name = absent.rsplit([':', '#', '.']).next().expect("it has a name");
+        assert!(misspelled.code != Some(0) && report.contains(name), "{report}");
 
-    let connection = real_server.accept().map(drop).map_err(|error| error.kind());
-    assert_eq!(connection, Err(ErrorKind::WouldBlock), "the real server has a connection");
+        let connection = real_server.accept().map(drop).map_err(|error| error.kind());
+        assert_eq!(connection, Err(ErrorKind::WouldBlock), "the real server has a connection");
+    }
+
+    fn assert_doubled_write_has_row(&self) {
+        let Self { sandbox, runner, items, .. } = self;
+        let file = format!("version = 4\nhost.cache.builtin = 'redis'\ntest.runner = '{runner}'");
+        sandbox.write("cluster.toml", file);
+        change_test(sandbox, |test| {
+            set_items(test, items);
+            set_variable(test, "RETRY");
+        });
+        let retrying = sweep_lost_replies(sandbox, "changed.toml", 1);
+        retrying.expect_code(2).expect_noted(&["2 cases", "takes effect twice"]);
+    }
 }
 
-#[test]
-#[ignore = "needs Redis and pytest"]
-fn pytest() {
+/// Declares a module of tests for each function that returns a [`Suite`].
+macro_rules! test_runners {
+    ($($suite:ident: $needs:literal,)*) => {$(
+        mod $suite {
+            #[test]
+            #[ignore = $needs]
+            fn is_detected_and_passes_a_sweep() {
+                let Some(suite) = super::$suite() else { return };
+                suite.assert_is_detected_and_passes();
+            }
+
+            #[test]
+            #[ignore = "full: takes long"]
+            fn a_doubled_write_has_a_row() {
+                let Some(suite) = super::$suite() else { return };
+                suite.assert_doubled_write_has_row();
+            }
+        }
+    )*};
+}
+
+test_runners! {
+    cargo: "needs Redis",
+    django: "needs Redis and Django",
+    go: "needs Redis and Go",
+    jest: "needs Redis and Jest",
+    maven: "needs Redis and Maven",
+    minitest: "needs Redis and Ruby",
+    mocha: "needs Redis and Mocha",
+    node: "needs Redis and Node.js",
+    pytest: "needs Redis and pytest",
+    rspec: "needs Redis and RSpec",
+    vitest: "needs Redis and Vitest",
+}
+
+fn pytest() -> Option<Suite> {
     let files = [("pytest.ini", ""), ("tests/test_bank.py", include_str!("test_bank.py"))];
-    let project = project(("python3", "-cimport pytest, pytest_rerunfailures"), &files);
-    let expected = Expected {
+    let sandbox = project(("python3", "-cimport pytest, pytest_rerunfailures"), &files)?;
+    Some(Suite {
+        sandbox,
         runner: "pytest",
         case: "tests.test_bank.TestAccount::test_get[Ann Lee (owner)]",
         position: ("/test_bank.py", 11),
         items: ["tests/test_bank.py::test_pay", "tests/test_bank.py::TestAccount::test_get[Bob]"],
         absent: "tests/test_bank.py::test_absent",
-    };
-    check(project, &expected);
+    })
 }
 
 #[test]
@@ -163,10 +235,11 @@ def test_garbage():
     assert not imported[0]()
     assert not create_garbage()[0]()
 ";
-    let file = "version = 4\nhost.cache.builtin = 'redis'\ntest.runner = 'pytest'\n";
+    let file =
+        "version = 4\nhost.cache.builtin = 'redis'\n[test]\nrunner = 'pytest'\nrepeat = false";
     let files = [("cluster.toml", file), ("test_garbage.py", suite)];
     let Some(sandbox) = project(("python3", "-cimport pytest"), &files) else { return };
-    sandbox.glomers("test --nemesis none --time-limit 1").expect_code(0);
+    sandbox.glomers(ONE_RUN).expect_code(0);
 }
 
 fn django_project() -> Option<Sandbox> {
@@ -179,23 +252,20 @@ fn django_project() -> Option<Sandbox> {
     project(("python3", "-cimport django"), &files)
 }
 
-#[test]
-#[ignore = "needs Redis and Django"]
-fn django() {
-    let project = django_project();
-    let expected = Expected {
+fn django() -> Option<Suite> {
+    let sandbox = django_project()?;
+    Some(Suite {
+        sandbox,
         runner: "django",
         case: "test_bank.BankTest.test_pay",
         position: ("/bank.py", 10),
         items: ["test_bank.BankTest.test_pay", "test_bank.BankTest.test_get"],
         absent: "test_bank.BankTest.test_absent",
-    };
-    check(project, &expected);
+    })
 }
 
-#[test]
-#[ignore = "needs Redis and Go"]
-fn go_with_equal_names_in_two_packages() {
+/// Its two packages have cases with equal names.
+fn go() -> Option<Suite> {
     let files = [
         ("go.mod", "module bank\n"),
         ("orders/bank_test.go", include_str!("bank_test.go")),
@@ -203,25 +273,24 @@ fn go_with_equal_names_in_two_packages() {
         ("refunds/bank_test.go", include_str!("bank_test.go")),
         ("refunds/word", "second"),
     ];
-    let project = project(("go", "version"), &files);
-    let expected = Expected {
+    let sandbox = project(("go", "version"), &files)?;
+    Some(Suite {
+        sandbox,
         runner: "go",
         case: "refunds › TestPay//_(GET)",
         position: ("bank_test.go", 27),
         items: ["./orders::TestPay// (GET)", "./refunds::TestPayTwice"],
         absent: "./orders::TestPay/absent",
-    };
-    check(project, &expected);
+    })
 }
 
-#[test]
-#[ignore = "needs Redis and Jest"]
-fn jest() {
+fn jest() -> Option<Suite> {
     // Babel would take most of the time.
     let manifest = r#"{ "jest": { "transform": {} } }"#;
     let suite = [SUITE_IN_JAVASCRIPT, "jest.retryTimes(2);"].concat();
-    let project = node_project(manifest, "[id]/bank.test.js", &suite);
-    let expected = Expected {
+    let sandbox = node_project(manifest, "[id]/bank.test.js", &suite)?;
+    Some(Suite {
+        sandbox,
         runner: "jest",
         case: "[id]/bank.test.js › balance > marker #deposit()",
         position: ("/bank.test.js", 12),
@@ -230,70 +299,62 @@ fn jest() {
             "[id]/bank.test.js::/ (GET) twice",
         ],
         absent: "[id]/bank.test.js::absent",
-    };
-    check(project, &expected);
+    })
 }
 
 #[test]
-#[ignore = "full: needs Redis and Jest"]
+#[ignore = "needs Redis and Jest"]
 fn no_run_of_jest_transforms_a_file_again() {
     let manifest = r#"{ "jest": { "transform": { "bank": "./transform.js" } } }"#;
     let Some(sandbox) = node_project(manifest, "bank.test.js", SUITE_IN_JAVASCRIPT) else { return };
     let transform = "exports.process = (code) => (console.error('transforming'), { code });";
     sandbox.write("transform.js", transform);
-    let file = "version = 4\nhost.cache.builtin = 'redis'\ntest.runner = 'jest'\n";
+    let file =
+        "version = 4\nhost.cache.builtin = 'redis'\n[test]\nrunner = 'jest'\nrepeat = false\n";
     let log_with = |keys: &str| {
         sandbox.write("cluster.toml", [file, keys].concat());
-        sandbox.glomers("test --nemesis none --time-limit 1").expect_code(0);
+        sandbox.glomers(ONE_RUN).expect_code(0);
         sandbox.read("node-logs/test.log")
     };
 
-    assert!(log_with("test.prepare = 'true'").contains("transforming"));
+    assert!(log_with("prepare = 'true'").contains("transforming"));
     assert!(!log_with("").contains("transforming"));
 }
 
-#[test]
-#[ignore = "needs Redis and Vitest"]
-fn vitest() {
+fn vitest() -> Option<Suite> {
     let manifest = r#"{ "devDependencies": { "vitest": "3" } }"#;
     let suite = SUITE_IN_JAVASCRIPT.replace("() => add", "{ retry: 2 }, () => add");
     let suite = ["import { describe, it } from 'vitest';\n", &suite].concat();
-    let project = node_project(manifest, "bank.test.js", &suite);
-    let expected = Expected {
+    let sandbox = node_project(manifest, "bank.test.js", &suite)?;
+    Some(Suite {
+        sandbox,
         runner: "vitest",
         case: "bank.test.js::balance > marker > #deposit",
         position: ("bank.test.js", 13),
         items: ["bank.test.js::balance > marker > #deposit()", "bank.test.js::/ (GET) twice"],
         absent: "bank.test.js::absent",
-    };
-    check(project, &expected);
+    })
 }
 
-#[test]
-#[ignore = "needs Redis and Mocha"]
-fn mocha() {
+fn mocha() -> Option<Suite> {
     let manifest = r#"{
         "devDependencies": { "mocha": "10" },
         "mocha": { "spec": "other.js", "fgrep": "slow", "invert": true }
     }"#;
     let retries = "beforeEach(function () { this.currentTest.retries(2); });";
-    let project = node_project(manifest, "test/bank.js", &[SUITE_IN_JAVASCRIPT, retries].concat());
-    if let Some(sandbox) = &project {
-        sandbox.write("other.js", "it('is not in tests', () => {});");
-    }
-    let expected = Expected {
+    let sandbox = node_project(manifest, "test/bank.js", &[SUITE_IN_JAVASCRIPT, retries].concat())?;
+    sandbox.write("other.js", "it('is not in tests', () => {});");
+    Some(Suite {
+        sandbox,
         runner: "mocha",
         case: "balance > marker deposit()",
         position: ("test/bank.js", 12),
         items: ["test/bank.js::balance > marker > #deposit()", "test/bank.js::/ (GET) twice"],
         absent: "test/bank.js::absent",
-    };
-    check(project, &expected);
+    })
 }
 
-#[test]
-#[ignore = "needs Redis and Node.js"]
-fn node() {
+fn node() -> Option<Suite> {
     let manifest = r#"{ "scripts": { "test": "node --test" } }"#;
     let subtests = "async (t) => { await t.test('a', () => add('first')); await t.test('b'); }";
     let suite = [
@@ -303,84 +364,77 @@ fn node() {
     ]
     .concat();
     let files = [("package.json", manifest), ("bank.test.js", &suite)];
-    let project = project(("node", "--version"), &files);
-    let expected = Expected {
+    let sandbox = project(("node", "--version"), &files)?;
+    Some(Suite {
+        sandbox,
         runner: "node",
         case: "balance > marker › #deposit()",
         position: ("/bank.test.js", 13),
         items: ["bank.test.js::/ (GET) > a", "bank.test.js::other > #deposit()"],
         absent: "bank.test.js::absent",
-    };
-    check(project, &expected);
+    })
 }
 
-#[test]
-#[ignore = "needs Redis"]
-fn cargo() {
+fn cargo() -> Option<Suite> {
     let files = [
         ("Cargo.toml", "[package]\nname = 'bank'\nedition = '2021'\n"),
         (".cargo/config.toml", include_str!("cargo-config.toml")),
         ("build.rs", include_str!("build-script.rs.txt")),
         ("tests/api.rs", include_str!("bank.rs.txt")),
     ];
-    let project = project(("cargo", "--version"), &files);
-    let expected = Expected {
+    let sandbox = project(("cargo", "--version"), &files)?;
+    Some(Suite {
+        sandbox,
         runner: "cargo",
         case: "bank/api › account::get",
         position: ("tests/api.rs", 23),
         items: ["--test=api::pay", "--test=api::account::get"],
         absent: "--test=api::absent",
-    };
-    check(project, &expected);
+    })
 }
 
-#[test]
-#[ignore = "needs Redis and Maven"]
-fn maven() {
+fn maven() -> Option<Suite> {
     let files = [
         ("pom.xml", include_str!("pom.xml")),
         ("src/test/java/BankTest.java", include_str!("BankTest.java")),
     ];
-    let project = project(("mvn", "--version"), &files);
-    let expected = Expected {
+    let sandbox = project(("mvn", "--version"), &files)?;
+    Some(Suite {
+        sandbox,
         runner: "maven",
         case: "BankTest › names(String)[2]",
         position: ("BankTest.java", 18),
         items: ["BankTest#names(String)[2]", "BankTest#payTwice"],
         absent: "BankTest#absent",
-    };
-    check(project, &expected);
+    })
 }
 
-#[test]
-#[ignore = "needs Redis and RSpec"]
-fn rspec() {
+fn rspec() -> Option<Suite> {
     let files = [
         (".rspec", "--format documentation --require rspec/retry"),
         ("bank.rb", include_str!("bank.rb")),
         ("spec/bank_spec.rb", include_str!("bank_spec.rb")),
     ];
-    let project = project(("ruby", "-erequire'rspec';require'rspec/retry'"), &files);
-    let expected = Expected {
+    let sandbox = project(("ruby", "-erequire'rspec';require'rspec/retry'"), &files)?;
+    Some(Suite {
+        sandbox,
         runner: "rspec",
         case: "spec/bank_spec.rb › balance > marker #deposit() adds",
         position: ("/bank.rb", 6),
         items: ["spec/bank_spec.rb[1:3:1]", "spec/bank_spec.rb:5"],
         absent: "spec/bank_spec.rb[1:77]",
-    };
-    check(project, &expected);
+    })
 }
 
-#[test]
-#[ignore = "needs Redis and Ruby"]
-fn minitest() {
+fn minitest() -> Option<Suite> {
     let files = [
         ("test/test_helper.rb", ""),
         ("bank.rb", include_str!("bank.rb")),
         ("test/bank_test.rb", include_str!("bank_test.rb")),
     ];
-    let project = project(("ruby", "-erequire'minitest'"), &files);
-    let expected = Expected {
+    let sandbox = project(("ruby", "-erequire'minitest'"), &files)?;
+    Some(Suite {
+        sandbox,
         runner: "minitest",
         case: "BankTest#test_/pay/ (GET)",
         position: ("/bank.rb", 6),
@@ -389,69 +443,7 @@ fn minitest() {
             "test/bank_test.rb::BankTest#test_/pay/ (GET)",
         ],
         absent: "test/bank_test.rb::BankTest#test_absent",
-    };
-    check(project, &expected);
-}
-
-#[test]
-#[ignore = "full: needs Redis and Django"]
-fn a_call_of_the_client_of_django_can_be_half_done() {
-    let Some(sandbox) = django_project() else { return };
-    sandbox.glomers("init").expect_code(0);
-    let ended = sweep_with(&sandbox, "SPLIT", "0..4");
-    ended.expect_code(2).expect_said(&["POST /first is half done", "POST /second is half done"]);
-}
-
-#[test]
-#[ignore = "full: needs Redis, pytest, Flask and Starlette"]
-fn a_call_of_the_clients_of_flask_and_starlette_can_be_half_done() {
-    let files = [
-        ("pytest.ini", ""),
-        ("bank.py", include_str!("bank.py")),
-        ("test_clients.py", include_str!("test_clients.py")),
-    ];
-    let needs = ("python3", "-cimport pytest, flask, starlette, httpx");
-    let Some(sandbox) = project(needs, &files) else { return };
-    sandbox.glomers("init").expect_code(0);
-
-    let ended = sweep_with(&sandbox, "SPLIT", "0..8");
-    let rows = ["flask", "wsgi", "starlette", "httpx"].map(|it| format!("POST /{it} is half done"));
-    ended.expect_code(2).expect_said(&rows.each_ref().map(String::as_str));
-    assert!(!ended.stdout.contains("at test → test"), "a fault has hit a mark: {}", ended.stdout);
-}
-
-#[test]
-#[ignore = "full: needs Redis, pytest and Starlette"]
-fn a_mark_has_the_request_and_the_status_that_a_client_on_a_socket_would_see() {
-    let files = [
-        ("pytest.ini", ""),
-        ("bank.py", include_str!("bank.py")),
-        ("test_responses.py", include_str!("test_responses.py")),
-    ];
-    let Some(sandbox) = project(("python3", "-cimport pytest, starlette"), &files) else { return };
-    sandbox.glomers("init").expect_code(0);
-
-    let ended = sandbox.glomers("sweep --strategy points --seeds 0..3");
-    ended.expect_code(2).expect_said(&["\"SET saved\", in POST /later"]);
-    assert!(!ended.stdout.contains("half done"), "{}", ended.stdout);
-}
-
-#[test]
-#[ignore = "full: needs Redis and Ruby"]
-fn the_mark_of_the_guide_makes_a_call_of_rack_an_operation() {
-    const SUITE: &str = "APP = GlomersMark.new(->(_) { add('first') && add('second') && [200] })\n\
-        class RackTest < Minitest::Test\n\
-        def test_pay = assert APP.call('REQUEST_METHOD' => 'POST', 'PATH_INFO' => '/pay')\nend";
-    let guide = include_str!("../../../../docs/src/direct-calls.md");
-    let (_, rest) = guide.split_once("```ruby").expect("the guide has the listing");
-    let (mark, _) = rest.split_once("```").expect("it ends");
-
-    let suite = ["require 'minitest/autorun'\n", include_str!("bank.rb"), mark, SUITE].concat();
-    let files = [("test/test_helper.rb", ""), ("test/rack_test.rb", &suite)];
-    let Some(sandbox) = project(("ruby", "-erequire'minitest'"), &files) else { return };
-    sandbox.glomers("init").expect_code(0);
-    let ended = sandbox.glomers("sweep --strategy points --seeds 0..2");
-    ended.expect_code(2).expect_said(&["POST /pay is half done"]);
+    })
 }
 
 /// Asserts that the log has lines with `marker`, and that they all have `expected`.
