@@ -1,6 +1,6 @@
 //! Each strategy finds a planted bug in each kind of system to which it applies, and passes the
-//! same system without the bug. `planned_faults` has those that only a service gets, and
-//! `projects::recoveries` has `recovery`.
+//! same system without the bug in the same seed. The tests of `points`, `outages` and `overlap` are
+//! in `planned_faults`, and those of `recovery` are in `recovery` and `projects::recoveries`.
 
 use serde_json::Value;
 
@@ -13,16 +13,15 @@ const LOAD: &str = "-w lin-kv --latency 2 --rate 30 --time-limit 6";
 /// returns its command line.
 fn check(sandbox: &Sandbox, cases: &[[&str; 3]], sweep: impl Fn(&str) -> String) {
     for [strategy, bug, finding] in cases {
-        let run = |bug, code, seeds: u64| -> Value {
-            let options = format!("--strategy {strategy} --seeds 0..{seeds} -x -j 1 --format json");
+        let run = |bug, code, seeds: &str| -> Value {
+            let options = format!("--strategy {strategy} {seeds} -x -j 1 --format json");
             let ended = sandbox.glomers(format!("{} {options}", sweep(bug)));
             ended.expect_code(code).stdout.parse().expect("it is JSON")
         };
-        let broken = run(bug, 1, 40);
-        assert!(broken["failures"][0].to_string().contains(finding), "{bug}: {broken}");
-        let seeds = broken["seeds"]["count"].as_u64().expect("it counts the seeds");
-        let row = &run("none", 0, seeds)["strategies"][0];
-        assert!(row["name"] == *strategy && row["seeds-without-effect"] != seeds, "{row}");
+        let failure = &run(bug, 1, "--seeds 0..40")["failures"][0];
+        assert!(failure.to_string().contains(finding), "{bug}: {failure}");
+        let row = &run("none", 0, &format!("--seed {}", failure["seeds"][0]))["strategies"][0];
+        assert!(row["name"] == *strategy && row["seeds-without-effect"] == 0, "{row}");
     }
 }
 
@@ -91,6 +90,8 @@ fn of_servers_with_a_client() {
 #[ignore = "needs Python"]
 fn of_a_service_with_a_test() {
     let Some(sandbox) = python() else { return };
+    sandbox.write("client.c", include_str!("nodes/registers_client.c"));
+    compile(sandbox.path(), "cc -o client client.c");
     let cases = [
         ["random", "dies-of-resets", "exited"],
         ["stalls", "logs-unlocked", "a register is lost"],
@@ -99,11 +100,10 @@ fn of_a_service_with_a_test() {
         ["commands", "compacts-in-place", "a register is lost"],
     ];
     check(&sandbox, &cases, |bug| {
-        let run = |mode| format!("'python3 -S {{here}}/registers.py {bug} {mode}'");
-        let [serve, compact, test] = ["serve", "compact", "test"].map(run);
         let file = format!(
-            "version = 4\n[host.db]\nrun = {serve}\nready.port = 7000\n\
-             operator.compact = {compact}\n[test]\nrun = {test}"
+            "version = 4\n[host.db]\nrun = 'python3 -S {{here}}/registers.py {bug} serve'\n\
+             ready.port = 7000\noperator.compact = './client compact'\n\
+             [test]\nrun = './client test'"
         );
         sandbox.write("cluster.toml", file);
         "sweep cluster.toml".to_owned()

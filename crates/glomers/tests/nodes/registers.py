@@ -1,9 +1,7 @@
 """Registers in a journal, with the bug that the first argument names.
 
 registers.py BUG node       a node of lin-kv, with a thread per request. The others forward to n0.
-registers.py BUG serve      a server with a pool of threads, whose journal is in /tmp
-registers.py BUG test       writes registers of its own, and checks all that it has written
-registers.py BUG compact    asks the server to rewrite its journal
+registers.py BUG serve      a server for registers_client.c, with a pool of threads and a journal in /tmp
 """
 
 import itertools
@@ -57,6 +55,8 @@ class Store:
     def apply(self, request):
         with self.lock:
             kind, key, values = request["type"], str(request.get("key")), self.values
+            if kind == "list":
+                return {"type": "list_ok", "keys": list(values)}
             if kind in ("read", "cas") and key not in values:
                 return {"type": "error", "code": 20}
             if kind == "read":
@@ -128,25 +128,4 @@ def serve():
         threading.Thread(target=work).start()
 
 
-def ask(**request):
-    while True:
-        try:
-            with socket.create_connection(("db", 7000), timeout=1) as server:
-                server.sendall(encode(request))
-                return json.loads(server.makefile().readline())
-        except (OSError, ValueError):
-            time.sleep(0.5)
-
-
-def test():
-    with open("written", "a+", buffering=1) as written:
-        for _ in range(8):
-            ask(type="write", key=(key := os.urandom(4).hex()), value=1)
-            print(key, file=written)
-            time.sleep(0.05)
-        written.seek(0)
-        if any("value" not in ask(type="read", key=key) for key in written.read().split()):
-            sys.exit("error: a register is lost")
-
-
-{"node": node, "serve": serve, "test": test, "compact": lambda: ask(type="compact")}[MODE]()
+{"node": node, "serve": serve}[MODE]()
