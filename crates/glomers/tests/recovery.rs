@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use serde_json::{Value, json};
+
 use crate::operator_commands::assert_replays_exactly;
 use crate::support::requirements::is_installed;
 use crate::support::{Ended, Sandbox, has_virtual_time};
@@ -39,6 +41,49 @@ fn restart(sandbox: &Sandbox, habit: &str, client_timeout_s: f64) -> Ended {
 fn sweep(sandbox: &Sandbox, habit: &str, options: &str) -> Ended {
     describe(sandbox, habit, 1.0);
     sandbox.glomers(format!("sweep {LOAD} --rate 6 --strategy recovery -x -j 1 {options}"))
+}
+
+/// The results of one seed in which these hosts restart. Unlike a test, a sweep may wait longer.
+fn sweep_restart(sandbox: &Sandbox, hosts: &str, options: &str, code: i32) -> Value {
+    sandbox.write("faults.txt", format!("at 3s for 100ms kill {hosts}"));
+    let seed = "--seed 0 --time-limit 5 --nemesis-script faults.txt --format json";
+    let ended = sandbox.glomers(format!("sweep {LOAD} {seed} {options}"));
+    ended.expect_code(code).stdout.parse().expect("it is JSON")
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_restarted_server_must_become_ready_and_serve_writes() {
+    let Some(sandbox) = project() else { return };
+    for (habit, hosts, options) in [
+        ("never-listens", "db-3", "--rate 1"),
+        ("read-only", "db-1, db-2, db-3", "--rate 2 --recovery-time 10"),
+    ] {
+        describe_with(&sandbox, "none", 1.0, &format!("env.AFTER_RESTART = '{habit}'"));
+        let results = sweep_restart(&sandbox, hosts, options, 1);
+        assert_eq!(results["failures"][0]["kinds"], json!(["recovery"]), "{habit}: {results}");
+    }
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn failed_starts_get_the_longer_wait_unless_the_options_limit_it() {
+    let Some(sandbox) = project() else { return };
+    describe_with(&sandbox, "awaits-lease", 1.0, "restart = true");
+    let results = sweep_restart(&sandbox, "db-3", "--rate 1", 0);
+    assert_eq!(results["doubts"][0]["kinds"], json!(["late"]), "{results}");
+    let results = sweep_restart(&sandbox, "db-3", "--rate 1 --recovery-time 10", 1);
+    assert_eq!(results["failures"][0]["kinds"][0], "node-exited", "{results}");
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn the_first_episodes_find_a_lost_replica() {
+    let Some(sandbox) = project() else { return };
+    let ended = sweep(&sandbox, "drops-out", "--seed 0 --format json");
+    let results: Value = ended.expect_code(1).stdout.parse().expect("it is JSON");
+    assert_eq!(results["failures"][0]["kinds"], json!(["lost-redundancy"]), "{results}");
+    assert_eq!(results["strategies"][0]["name"], "recovery");
 }
 
 #[test]

@@ -12,7 +12,7 @@ fn stored(sandbox: &Sandbox) -> Value {
 }
 
 #[test]
-#[ignore = "full: takes long"]
+#[ignore = "takes long"]
 fn a_correct_cluster_survives_several_episodes_per_boot_which_replay_exactly() {
     let Some(sandbox) = has_virtual_time().then(Sandbox::new) else { return };
     let sweep = format!("sweep lin-kv {} --strategy recovery --seed 0", program("lin-kv"));
