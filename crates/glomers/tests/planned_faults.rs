@@ -115,16 +115,13 @@ fn a_suite_that_resets_its_store_does_not_overlap() {
 }
 
 #[test]
-#[ignore = "full: takes long"]
+#[ignore = "takes long"]
 fn a_service_must_recover_from_an_outage_that_its_test_does_not_survive() {
     let Some(sandbox) = shop("never-recovers", "") else { return };
-    sweep(&sandbox, "--strategy outages")
-        .expect_code(1)
-        .expect_said(&["try later", "store down under load for 70 s"]);
-    sandbox
-        .glomers("sweep shop.toml --strategy outages --seed 14")
-        .expect_code(1)
-        .expect_said(&["try later", "store down for 600 s"]);
+    for (seed, fault) in [(6, "store down under load for 70 s"), (14, "store down for 600 s")] {
+        let ended = sandbox.glomers(format!("sweep shop.toml --strategy outages --seed {seed}"));
+        ended.expect_code(1).expect_said(&["try later", fault]);
+    }
 }
 
 #[test]
@@ -141,17 +138,23 @@ fn a_crashing_host_backs_off_during_an_outage() {
 }
 
 #[test]
-#[ignore = "full: takes long"]
+#[ignore = "takes long"]
 fn a_finding_that_needs_a_power_failure_names_the_key_that_prevents_it() {
     let Some(sandbox) = shop("never-syncs", "") else { return };
     let said = ["an order is lost", "`volatile = true` in [host.store]"];
     sweep(&sandbox, "").expect_code(1).expect_said(&said);
+}
+
+#[test]
+#[ignore = "full: takes long"]
+fn a_volatile_store_need_not_sync() {
+    let Some(sandbox) = has_virtual_time().then(Sandbox::new) else { return };
     build(&sandbox, "never-syncs", "volatile = true", "");
     sweep(&sandbox, "").expect_code(0);
 }
 
 #[test]
-#[ignore = "full: takes long"]
+#[ignore = "takes long"]
 fn the_test_runs_beside_itself() {
     let Some(sandbox) = shop("tickets", "") else { return };
     for options in ["--strategy overlap", "--strategy overlap --concurrency 3"] {
@@ -164,11 +167,12 @@ fn the_test_runs_beside_itself() {
 }
 
 #[test]
-#[ignore = "full: takes long"]
+#[ignore = "takes long"]
 fn a_bug_that_needs_a_fault_and_a_second_client_is_not_blamed_on_the_test() {
     // A kill would make the API forget the order too.
     let Some(sandbox) = shop_with_resets("remembers-one") else { return };
-    sweep(&sandbox, "").expect_code(1).expect_said(&["overcharged", "concurrent executions"]);
+    let ended = sandbox.glomers("sweep shop.toml --seed 13");
+    ended.expect_code(1).expect_said(&["overcharged", "concurrent executions"]);
 }
 
 #[test]

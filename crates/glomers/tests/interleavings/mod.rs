@@ -22,17 +22,20 @@ fn concurrent_retries_survive_the_kills_of_a_correct_counter() {
 }
 
 #[test]
-#[ignore = "full: takes long"]
+#[ignore = "takes long"]
 fn the_plan_pauses_a_worker_between_the_check_of_its_lease_and_its_write() {
     let Some(sandbox) = build("lease") else { return };
-    sweep_workers(&sandbox, "").expect_code(1).expect_said(&["paid 2 times", "paused"]);
+    describe_workers(&sandbox, "");
+    let ended = sandbox.glomers("sweep cluster.toml --seed 6");
+    ended.expect_code(1).expect_said(&["paid 2 times", "paused"]);
 }
 
 #[test]
 #[ignore = "full: takes long"]
 fn workers_whose_writes_are_fenced_survive_each_pause() {
     let Some(sandbox) = build("lease") else { return };
-    sweep_workers(&sandbox, "Fenced").expect_code(0);
+    describe_workers(&sandbox, "Fenced");
+    sandbox.glomers("sweep cluster.toml --stop-at-first").expect_code(0);
 }
 
 /// Compiles `PROGRAM.c`. Without virtual time, skips the calling test instead.
@@ -59,8 +62,8 @@ fn sweep_counter(sandbox: &Sandbox, option: &str) -> Ended {
     sandbox.glomers(format!("sweep cluster.toml {OVERLAP_WITH_KILLS}"))
 }
 
-/// A default sweep, whose only faults are pauses of the workers.
-fn sweep_workers(sandbox: &Sandbox, option: &str) -> Ended {
+/// Writes a cluster file whose only faults are pauses of the workers.
+fn describe_workers(sandbox: &Sandbox, option: &str) {
     let file = format!(
         "version = 4
         [host.store]
@@ -77,5 +80,4 @@ fn sweep_workers(sandbox: &Sandbox, option: &str) -> Ended {
         faults = false"
     );
     sandbox.write("cluster.toml", file);
-    sandbox.glomers("sweep cluster.toml --stop-at-first")
 }
