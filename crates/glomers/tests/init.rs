@@ -95,12 +95,23 @@ fn a_suite_that_rolls_back_is_told_which_tests_to_choose() {
 }
 
 #[test]
-#[ignore = "needs PostgreSQL and pytest"]
+#[ignore = "needs Redis and pytest"]
 fn a_failing_suite_leaves_the_file_and_reports_its_cause() {
-    let suite = suite("'host=db.example'", CREATE);
-    let Some(sandbox) = project_in_python(&suite) else { return };
-    sandbox.glomers("init").expect_code(2).expect_said(&["looked up the name `db.example`"]);
-    assert!(cluster_file(&sandbox).contains("tests/test_users.py"));
+    let Some(sandbox) = project_that_counts_at("cache.example", 6379) else { return };
+    sandbox.glomers("init").expect_code(2).expect_said(&["looked up the name `cache.example`"]);
+    assert!(cluster_file(&sandbox).contains("test_count.py"));
+}
+
+#[test]
+#[ignore = "needs Redis and pytest"]
+fn a_server_gets_the_name_or_the_port_that_the_tests_use() {
+    for (host, port, expected) in
+        [("counters", 6379, "[host.counters]"), ("localhost", 16379, "\"16379:6379\"")]
+    {
+        let Some(sandbox) = project_that_counts_at(host, port) else { return };
+        sandbox.glomers("init").expect_code(0);
+        assert!(cluster_file(&sandbox).contains(expected), "{}", cluster_file(&sandbox));
+    }
 }
 
 #[test]
@@ -120,15 +131,15 @@ fn the_address_that_the_tests_use_is_made_to_work() {
 }
 
 #[test]
-#[ignore = "full: needs PostgreSQL and pytest"]
+#[ignore = "needs Redis and pytest"]
 fn a_suite_that_starts_containers_gets_advice_that_works() {
     const START: &str = "raise OSError('Cannot connect to the Docker daemon')";
-    let Some(sandbox) = project_in_python(&suite(ADDRESS, CREATE)) else { return };
+    let Some(sandbox) = project_that_counts_at("cache", 6379) else { return };
     sandbox.write("requirements.txt", "pytest\ntestcontainers");
     sandbox.write("conftest.py", format!("def pytest_runtest_setup(): {START}"));
     sandbox.glomers("init").expect_code(2).expect_noted(&[
         "This project uses testcontainers",
-        "tests/test_users.py: fails to start a container",
+        "test_count.py: fails to start a container",
         "instead of containers",
     ]);
 
@@ -136,10 +147,8 @@ fn a_suite_that_starts_containers_gets_advice_that_works() {
     let helper = format!("import os\nif 'DATABASE_URL' not in os.environ: {START}");
     sandbox.write("conftest.py", &helper);
     sandbox.write(".env", "DATABASE_URL=unused");
-    sandbox.write(
-        "tests/test_users.py",
-        format!("# Uses testcontainers.\n{}", suite(ADDRESS, CREATE)),
-    );
+    let suite = format!("# Uses testcontainers.\n{}", suite_that_counts_at("cache", 6379));
+    sandbox.write("test_count.py", suite);
     sandbox.glomers("init").expect_code(0);
 }
 
@@ -157,6 +166,23 @@ fn project_with_redis() -> Option<Sandbox> {
     sandbox.write("compose.yaml", "services: {cache: {image: redis}}");
     sandbox.write("pytest.ini", "");
     sandbox.write("test_count.py", TEST);
+    Some(sandbox)
+}
+
+/// A case that writes to Redis. It uses no driver, whose import would take most of the time.
+fn suite_that_counts_at(host: &str, port: u16) -> String {
+    format!(
+        "import socket\n\
+         def test_count():\n    \
+         cache = socket.create_connection(('{host}', {port}))\n    \
+         cache.sendall(b'INCR count\\r\\n')\n    \
+         assert cache.recv(9)\n"
+    )
+}
+
+fn project_that_counts_at(host: &str, port: u16) -> Option<Sandbox> {
+    let sandbox = project_with_redis()?;
+    sandbox.write("test_count.py", suite_that_counts_at(host, port));
     Some(sandbox)
 }
 
