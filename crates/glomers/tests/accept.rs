@@ -108,7 +108,7 @@ fn an_accepted_bug_stops_no_sweep_and_fails_no_kept_test() {
 }
 
 #[test]
-#[ignore = "full: takes long"]
+#[ignore = "takes long"]
 fn an_effect_is_accepted_only_explicitly_and_can_be_kept() {
     let Some(sandbox) = bank("counts", "deposit", API) else { return };
     let store = "[host.store]\nstate = \"sh -c 'grep -sn . lines; true'\"";

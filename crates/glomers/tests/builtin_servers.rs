@@ -229,6 +229,18 @@ fn a_published_port_leads_every_host_to_its_server() {
 }
 
 #[test]
+#[ignore = "needs Redis"]
+fn a_failure_without_faults_has_the_error_of_redis() {
+    let Some(sandbox) = with_servers(&["redis-server"]) else { return };
+    let quiet = "\"sh -c 'redis-cli -e absent > /dev/null 2>&1'\"";
+    let error = "db returned an error to test: ERR unknown command";
+
+    run(&sandbox, &format!("{REDIS}[test]\nrun = {quiet}")).expect_code(2).expect_said(&[error]);
+    let ended = run(&sandbox, &format!("{REDIS}[test]\nrun = 'true'\nmigrate = {quiet}"));
+    ended.expect_code(254).expect_noted(&["the command `migrate` failed", error]);
+}
+
+#[test]
 #[ignore = "full: needs PostgreSQL"]
 fn a_failure_without_faults_has_the_error_of_the_database() {
     let Some(sandbox) = with_servers(&["initdb"]) else { return };

@@ -251,7 +251,7 @@ fn random_faults_choose_only_the_hosts_that_allow_them() {
 }
 
 #[test]
-#[ignore = "full: takes long"]
+#[ignore = "takes long"]
 fn a_failure_can_be_inspected_and_is_kept_until_it_is_fixed() {
     let Some(sandbox) = project() else { return };
     let tables = |sync| format!("{DB}env.SYNC = '{sync}'\n{TEST}allow-failure = true");

@@ -1,7 +1,9 @@
 //! A plain sweep crashes the nodes that keep files. It finds each kind of bug in their storage, and
 //! blames no correct node.
 
-use crate::operator_commands::{CLIENT, assert_replays_exactly, describe, project, sweep};
+use serde_json::Value;
+
+use crate::operator_commands::{CLIENT, COMPACT, assert_replays_exactly, describe, project, sweep};
 use crate::support::requirements::is_installed;
 
 const LIGHT: &str = "-w g-set --rate 10 --latency 1 --time-limit 10";
@@ -138,6 +140,25 @@ fn a_node_may_exit_after_a_failed_write() {
     let ended =
         sandbox.glomers(format!("test --cluster set.toml {LIGHT} --nemesis-script faults.txt"));
     ended.expect_code(0).expect_said(&["exited after an injected failure"]);
+}
+
+#[test]
+fn a_restart_shows_what_an_ignored_disk_error_has_lost() {
+    const FAILED_RENAME: &str = "at 1s for 100ms stall db at rename(); at 1.01s run compact on db; \
+        at 1.05s for 1s fail change on db";
+    let Some(sandbox) = project() else { return };
+    for (bug, faults) in [
+        ("ignores-write-errors", "at 1s for 1s fail write 1 on db"),
+        ("leaves-holes", "at 1s for 500ms fail syncs on db"),
+        ("ignores-rename-errors", FAILED_RENAME),
+    ] {
+        describe(&sandbox, bug, COMPACT, CLIENT);
+        sandbox.write("faults.txt", format!("{faults}; at 3s for 1ms kill db"));
+        let options = "-w g-set --rate 10 --time-limit 4 --seed 0 --nemesis-script faults.txt";
+        sandbox.glomers(format!("test set.toml {options}")).expect_code(1);
+        let run: Value = sandbox.read("run.json").parse().expect("it is JSON");
+        assert_eq!(run["headline"]["kind"], "lost", "{bug}");
+    }
 }
 
 #[test]

@@ -246,6 +246,16 @@ fn in_go() {
 }
 
 #[test]
+#[ignore = "needs Java"]
+fn a_project_in_java_builds_and_passes_a_short_run() {
+    let Some(sandbox) = can_try("javac", "--version").then(Sandbox::new) else { return };
+    let project = new_project(&sandbox, "java", "3b");
+    make(&sandbox, &project, "build").expect_code(0);
+    let options = "--virtual --seed 1 --node-count 2 --time-limit 1 --recovery-time 1";
+    sandbox.glomers(format!("test broadcast java-3b/node.sh {options}")).expect_code(0);
+}
+
+#[test]
 #[ignore = "full: needs Java"]
 fn in_java() {
     if !can_try("javac", "--version") {

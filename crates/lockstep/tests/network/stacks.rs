@@ -93,30 +93,38 @@ fn rust_has_lines_up_to_its_executor() {
     });
 }
 
-#[test]
-#[ignore = "full: needs Go"]
-fn go_has_lines_of_inlined_calls_also_without_dwarf_and_directories() {
+/// Checks the frames of `senders.go`, built with an option as the package `api` of a module.
+fn check_go(option: &'static str) {
     if !is_installed("go", "version") {
         return;
     }
-    within_limit(|| {
+    within_limit(move || {
         let directory = tempfile::tempdir().unwrap();
         let project = directory.path().canonicalize().unwrap();
         fs::write(project.join("go.mod"), "module example.com/shop\n\ngo 1.22\n").unwrap();
         fs::create_dir(project.join("api")).unwrap();
         let (relative, absolute) = (Path::new("api/main.go"), project.join("api/main.go"));
         fs::copy(source("senders.go"), &absolute).unwrap();
-        for (option, file) in [
-            ("-ldflags=-s -w", absolute.as_path()),
-            ("-buildmode=pie", absolute.as_path()),
-            ("-trimpath", relative),
-        ] {
-            let program = build_once(&format!("senders{option}"), "go", |go, output| {
-                go.current_dir(&project).args(["build", option, "-o"]).arg(output).arg("./api");
-            });
-            check(&Program::new(program.unwrap()), "senders.go", file, 4);
-        }
+        let program = build_once(&format!("senders{option}"), "go", |go, output| {
+            go.current_dir(&project).args(["build", option, "-o"]).arg(output).arg("./api");
+        });
+        let file = if option == "-trimpath" { relative } else { &absolute };
+        check(&Program::new(program.unwrap()), "senders.go", file, 4);
     });
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn go_has_lines_of_inlined_calls_also_without_dwarf() {
+    check_go("-ldflags=-s -w");
+}
+
+/// Each of these options compiles the standard library again.
+#[test]
+#[ignore = "full: needs Go"]
+fn go_has_lines_also_at_any_address_and_without_directories() {
+    check_go("-buildmode=pie");
+    check_go("-trimpath");
 }
 
 /// `GLOMERS_PYTHONS` lists other interpreters, separated by spaces.
