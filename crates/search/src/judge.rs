@@ -25,6 +25,7 @@ mod rulings;
 mod runs;
 
 use std::ops::ControlFlow;
+use std::time::Duration;
 
 use glomers_check::Validity;
 use glomers_data::DataCheck;
@@ -42,6 +43,14 @@ use self::controls::{Choice, Evidence, blame};
 pub use self::policy::{LONG_RECOVERY, Policy, without_faults};
 use self::runs::Runs;
 use crate::executor::{ExecuteError, Executor, Job};
+
+/// The seed of the run in which the probe finds the points.
+pub(crate) const PROBE_SEED: u64 = 0;
+/// How long a planned fault keeps a host down, unless it is an outage.
+pub(crate) const DOWNTIME: Duration = Duration::from_secs(1);
+/// A service gets this long to repair its data. Reconcilers and the visibility timeouts of queues
+/// commonly take up to a minute and a half.
+pub(crate) const REPAIR_TIME: Duration = Duration::from_secs(120);
 
 /// A finished run, with whatever else its search has recorded of it.
 #[derive(Clone)]

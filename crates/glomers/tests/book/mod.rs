@@ -36,7 +36,7 @@ fn files(directory: &Path, extension: &str) -> Vec<PathBuf> {
 fn all_pages() -> Vec<Page> {
     let mut paths = files(&root().join("docs/src"), "md");
     let crates = fs::read_dir(root().join("crates")).expect("the crates are there");
-    paths.extend(crates.map(|directory| directory.expect("readable").path().join("README.md")));
+    paths.extend(crates.flat_map(|directory| files(&directory.expect("readable").path(), "md")));
     paths.extend(files(root(), "md"));
     let folders = [
         "bench",

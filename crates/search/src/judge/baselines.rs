@@ -17,7 +17,7 @@ use glomers_world::Limits;
 
 use super::runs::{Execute, Runs};
 use crate::executor::ExecuteError;
-use crate::service::survey::{DOWNTIME, PROBE_SEED};
+use crate::judge::{DOWNTIME, PROBE_SEED};
 
 /// Beyond this size, the runs that were not used for the longest time are forgotten.
 const MAX_BYTES: usize = 256 << 20;

@@ -15,7 +15,7 @@ use glomers_workloads::test_program::execution;
 use glomers_world::Side;
 
 use super::runs::Change;
-use crate::service::survey::DOWNTIME;
+use crate::judge::DOWNTIME;
 
 /// A test that is cut off may retry forever, so it gets only this much more time than it had taken.
 const OVERTIME: Duration = Duration::from_secs(5);

@@ -7,8 +7,7 @@ use glomers_plan::Plan;
 use glomers_run::CheckedPlan;
 
 use crate::executor::{ExecuteError, Executor, Job};
-use crate::judge::Run;
-use crate::service::survey::PROBE_SEED;
+use crate::judge::{PROBE_SEED, Run};
 
 /// The length of the test is rounded up to a multiple of this.
 const STEP_MS: u64 = 100;

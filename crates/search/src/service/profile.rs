@@ -17,8 +17,8 @@ use super::baseline::{ProbeError, baseline};
 use super::points::points;
 use super::trial::{Action, Trial};
 use crate::executor::{ExecuteError, Executor};
-use crate::judge::{Run, calm};
-use crate::service::survey::{DOWNTIME, PROBE_SEED, Point};
+use crate::judge::{DOWNTIME, PROBE_SEED, Run, calm};
+use crate::service::survey::Point;
 
 #[derive(Default)]
 pub(crate) struct TestProfile {

@@ -10,8 +10,7 @@ use glomers_run::account::Account;
 use glomers_run::requests::Entry;
 
 use crate::executor::{ExecuteError, Executor};
-use crate::judge::Run;
-use crate::service::survey::PROBE_SEED;
+use crate::judge::{PROBE_SEED, Run};
 
 /// What to do about a suite that commits nothing.
 pub const COMMIT_ADVICE: &str = "If the tests roll back their transactions, choose ones that \

@@ -13,8 +13,7 @@ use glomers_wire::status::Status;
 use super::baseline::ProbeError;
 use super::rehearsal::{COMMIT_ADVICE, is_rollback};
 use crate::executor::{ExecuteError, Executor};
-use crate::judge::{Run, with_readings};
-use crate::service::survey::REPAIR_TIME;
+use crate::judge::{REPAIR_TIME, Run, with_readings};
 
 /// The data is read this often during the execution, since the suite may end with a flush.
 const SAMPLES: usize = 6;

@@ -7,14 +7,6 @@ use glomers_protocol::NodeId;
 use glomers_run::requests::PointKind;
 use serde::{Deserialize, Serialize};
 
-/// The seed of the run in which the probe finds the points.
-pub(crate) const PROBE_SEED: u64 = 0;
-/// How long a planned fault keeps a host down, unless it is an outage.
-pub(crate) const DOWNTIME: Duration = Duration::from_secs(1);
-/// A service gets this long to repair its data. Reconcilers and the visibility timeouts of queues
-/// commonly take up to a minute and a half.
-pub(crate) const REPAIR_TIME: Duration = Duration::from_secs(120);
-
 /// What the seeds of a sweep are planned from.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Survey {

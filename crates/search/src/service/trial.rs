@@ -18,8 +18,8 @@ use glomers_wire::commit_name;
 use glomers_workloads::test_program::execution;
 
 pub(crate) use self::script::kill_midway;
-use crate::judge::calm;
-use crate::service::survey::{DOWNTIME, Point, Survey};
+use crate::judge::{DOWNTIME, calm};
+use crate::service::survey::{Point, Survey};
 
 /// So many errors exhaust most pools of connections.
 pub(crate) const ERRORS_OF_LEAK: usize = 32;

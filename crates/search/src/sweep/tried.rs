@@ -8,7 +8,8 @@ use glomers_plan::Plan;
 use glomers_plan::hosts::role;
 use serde::{Deserialize, Serialize};
 
-use crate::service::survey::{DOWNTIME, Survey};
+use crate::judge::DOWNTIME;
+use crate::service::survey::Survey;
 use crate::service::trial::{Action, Outage, Trial};
 
 /// What one seed of a service has tried.

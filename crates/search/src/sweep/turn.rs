@@ -15,7 +15,7 @@ use super::limits::Swarm;
 use super::promise::{POWER_FAILURE, TORN_POWER_FAILURE};
 use super::setup::Setup;
 use super::{promise, swarm, varied};
-use crate::service::survey::PROBE_SEED;
+use crate::judge::PROBE_SEED;
 use crate::service::trial::{Action, Trial};
 
 /// The time limit of seed 0, if seeds grow. Every second seed adds a second.

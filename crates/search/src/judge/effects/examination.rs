@@ -23,9 +23,9 @@ use super::encounter::{Answer, Encounter, case_at};
 use super::operation::{Layout, Operation, Steps, is_preparing};
 use super::readings::{self, Cut, Wait};
 use super::{Anomaly, Examined, FaultedRun, Stop};
+use crate::judge::REPAIR_TIME;
 use crate::judge::baselines::{Baselines, FixedParts, observing, without_fault};
 use crate::judge::runs::{Abort, Runs};
-use crate::service::survey::REPAIR_TIME;
 
 /// A difference that outlasts `REPAIR_TIME` gets this long in all. A queue may have to expire a
 /// lease, find the job and back off before it retries.

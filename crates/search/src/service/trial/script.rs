@@ -14,7 +14,8 @@ use glomers_world::Side;
 use super::{
     Action, ERRORS_OF_LEAK, FLAP_PERIOD_S, GRACE_PERIOD, MAX_LATENESS, Outage, Trial, peers,
 };
-use crate::service::survey::{DOWNTIME, Point};
+use crate::judge::DOWNTIME;
+use crate::service::survey::Point;
 
 /// A datagram has no connection to reset, so its link is cut for this long.
 const DATAGRAM_LOSS: Duration = Duration::from_millis(100);

@@ -9,7 +9,8 @@ use glomers_run::nemeses::{ADVERSARY, OPERATOR, STALL};
 use glomers_run::requests::PointKind;
 
 use super::*;
-use crate::service::survey::{Context, PROBE_SEED, Point, Survey};
+use crate::judge::PROBE_SEED;
+use crate::service::survey::{Context, Point, Survey};
 use crate::sweep::Swarm;
 use crate::sweep::probe::PhasePoints;
 use crate::sweep::turn::fault_name;

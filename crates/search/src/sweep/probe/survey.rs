@@ -14,12 +14,12 @@ use glomers_workloads::test_program::execution;
 use super::failed::FailedProbe;
 use super::subject::Subject;
 use crate::executor::Executor;
-use crate::judge::{Run, may_clash};
+use crate::judge::{DOWNTIME, Run, may_clash};
 use crate::service::baseline::ProbeError;
 use crate::service::fixtures::{Flushes, remove_bypasses};
 use crate::service::points::{MAX_POINTS, Vocabulary, covers, points};
 use crate::service::profile::{TestProfile, cases, has_failed, lost_requests, shared_cases};
-use crate::service::survey::{DOWNTIME, Point, Survey};
+use crate::service::survey::{Point, Survey};
 use crate::service::{stores, trial};
 use crate::sweep::limits::Limits;
 
