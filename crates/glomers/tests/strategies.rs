@@ -1,6 +1,6 @@
 //! Each strategy finds a planted bug in each kind of system to which it applies, and passes the
-//! same system without the bug in the same seed. The tests of `points`, `outages` and `overlap` are
-//! in `planned_faults`, and those of `recovery` are in `recovery` and `projects::recoveries`.
+//! same system without the bug. The tests of `points`, `outages` and `overlap` are in
+//! `planned_faults`, and those of `recovery` are in `recovery` and `projects::recoveries`.
 
 use serde_json::Value;
 
@@ -13,15 +13,16 @@ const LOAD: &str = "-w lin-kv --latency 2 --rate 30 --time-limit 6";
 /// returns its command line.
 fn check(sandbox: &Sandbox, cases: &[[&str; 3]], sweep: impl Fn(&str) -> String) {
     for [strategy, bug, finding] in cases {
-        let run = |bug, code, seeds: &str| -> Value {
-            let options = format!("--strategy {strategy} {seeds} -x -j 1 --format json");
+        let run = |bug, code, seeds: u64| -> Value {
+            let options = format!("--strategy {strategy} --seeds 0..{seeds} -x -j 1 --format json");
             let ended = sandbox.glomers(format!("{} {options}", sweep(bug)));
             ended.expect_code(code).stdout.parse().expect("it is JSON")
         };
-        let failure = &run(bug, 1, "--seeds 0..40")["failures"][0];
-        assert!(failure.to_string().contains(finding), "{bug}: {failure}");
-        let row = &run("none", 0, &format!("--seed {}", failure["seeds"][0]))["strategies"][0];
-        assert!(row["name"] == *strategy && row["seeds-without-effect"] == 0, "{row}");
+        let broken = run(bug, 1, 40);
+        assert!(broken["failures"][0].to_string().contains(finding), "{bug}: {broken}");
+        let seeds = broken["seeds"]["count"].as_u64().expect("it counts the seeds");
+        let row = &run("none", 0, seeds)["strategies"][0];
+        assert!(row["name"] == *strategy && row["seeds-without-effect"] != seeds, "{row}");
     }
 }
 

@@ -16,7 +16,6 @@ use std::path::Path;
 use std::{env, fs};
 
 use glomers_workbench::simulation::records;
-use glomers_workbench::trace;
 use ignore::WalkBuilder;
 use serde_json::Value;
 
@@ -90,7 +89,7 @@ fn run_items(sandbox: &Sandbox, items: &[&str]) -> Ended {
 /// The cases of the first execution in the latest run.
 fn executed_cases(sandbox: &Sandbox) -> Vec<Value> {
     let journal = fs::read(sandbox.run_directory().join("run.journal")).expect("it is stored");
-    let reply = trace::messages(records(&journal)).find(|it| it.kind() == Some("run_ok"));
+    let reply = glomers_trace::messages(records(&journal)).find(|it| it.kind() == Some("run_ok"));
     let body = reply.and_then(|reply| reply.parse_body()).expect("an execution has passed");
     body["cases"].as_array().expect("it has cases").clone()
 }
@@ -158,6 +157,7 @@ impl Suite {
         assert_eq!(connection, Err(ErrorKind::WouldBlock), "the real server has a connection");
     }
 
+    /// Its probe also kills hosts, and lets executions overlap.
     fn assert_doubled_write_has_row(&self) {
         let Self { sandbox, runner, items, .. } = self;
         let file = format!("version = 4\nhost.cache.builtin = 'redis'\ntest.runner = '{runner}'");
@@ -166,8 +166,8 @@ impl Suite {
             set_items(test, items);
             set_variable(test, "RETRY");
         });
-        let retrying = sweep_lost_replies(sandbox, "changed.toml", 1);
-        retrying.expect_code(2).expect_noted(&["2 cases", "takes effect twice"]);
+        let retrying = sandbox.glomers("sweep changed.toml --strategy points --seeds 0..1");
+        retrying.expect_code(2).expect_said(&["2 cases", "takes effect twice"]);
     }
 }
 
