@@ -44,7 +44,7 @@ def program_digest(glomers: Path) -> str:
 def has_key(glomers: Path, key: str) -> bool:
     """Whether this build accepts a key of a host. The probe has no client or test, so it never runs."""
     with tempfile.TemporaryDirectory() as folder:
-        Path(folder, "probe.toml").write_text(f'version = 2\n[host.a]\nrun = "true"\n{key}.b = "true"\n')
+        Path(folder, "probe.toml").write_text(f'version = 4\n[host.a]\nrun = "true"\n{key}.b = "true"\n')
         command = [str(glomers), "test", "--no-config", "--cluster", "probe.toml"]
         errors = subprocess.run(
             command, cwd=folder, capture_output=True, text=True, check=False
