@@ -164,7 +164,7 @@ fn the_unit_tests_of_the_scripts_pass() {
     if !is_installed("node", "--version") {
         return;
     }
-    let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("assets/page/tests");
+    let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("../report/assets/page/tests");
     let output =
         Command::new("node").arg("--test").current_dir(tests).output().expect("node starts");
     let report = String::from_utf8_lossy(&output.stdout);

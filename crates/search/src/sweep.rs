@@ -1,6 +1,6 @@
 //! Runs one test under many seeds, and reports which failures occurred, and how often.
 //!
-//! A seed gets its plan in `campaign`, runs in `seed`, and gets its verdict from `search::judge`.
+//! A seed gets its plan in `campaign`, runs in `seed`, and gets its verdict from `judge`.
 //!
 //! - `limits`: what the user has decided; `probe`: what the system has; `promise`: what it must
 //!   survive; `setup`: these together;
