@@ -133,7 +133,7 @@ impl Figure {
     }
 
     /// The quantile, if this metric is a latency of successful operations. One of
-    /// [`LATENCY_QUANTILES`].
+    /// `LATENCY_QUANTILES`.
     pub fn latency_quantile(&self) -> Option<&str> {
         match self.path.as_slice() {
             [latency, quantile] if latency == "latency" => Some(quantile),

@@ -1,7 +1,7 @@
 //! The one function that gives a seed its verdict, for every search.
 //!
-//! [`judge`] takes a finished run, executes the control runs that its result needs, and returns it
-//! as [`Judged`]. Nothing else makes that type, and nothing can change it.
+//! `judge` takes a finished run, executes the control runs that its result needs, and returns it
+//! as `Judged`. Nothing else makes that type, and nothing can change it.
 //!
 //! - `policy`: the choices of the search; `controls`: whether one of them is to blame;
 //! - `rulings`: decides each failure of a test program, with the help of all that follows;

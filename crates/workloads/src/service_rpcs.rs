@@ -1,5 +1,5 @@
 //! The requests of the services, for the protocol page: the services themselves are in
-//! [`glomers_world::services`].
+//! `glomers_world::services`.
 
 use crate::schema::{Field, Rpc, Shape};
 

@@ -30,7 +30,7 @@ pub struct Accepted {
     /// Whole messages.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub assertions: BTreeSet<Template>,
-    /// In an entry with a cause, they matter only under [`Tracing::Unreliable`].
+    /// In an entry with a cause, they matter only in a run without a planned fault.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cases: Option<Vec<String>>,
     /// The summary of a message, whatever its cause. `#` stands for an identifier.

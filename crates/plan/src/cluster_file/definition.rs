@@ -55,7 +55,7 @@ pub struct Role {
     /// The indices of its hosts. The range may extend beyond the last node.
     pub hosts: Range<usize>,
     pub servers: Vec<Server>,
-    /// The programs that run on request, by names such as [`SETUP`] and [`RUN`].
+    /// The programs that run on request, by names such as [`SETUP`] and `run`.
     pub tasks: BTreeMap<&'static str, Task>,
     /// The patterns of the tables or keys that the `state` of a built-in server leaves out.
     pub(crate) excluded_data: Vec<String>,
@@ -117,7 +117,7 @@ pub struct TestOptions {
     pub directory: PathBuf,
     /// The key `results`.
     pub results: Option<String>,
-    /// Whether it has the task [`CASE`].
+    /// Whether it has the task `case`.
     pub selects_cases: bool,
     /// Whether `run` is executed only once in a run.
     pub runs_once: bool,

@@ -96,7 +96,7 @@ impl Exit {
         }
     }
 
-    /// Like [`hint`](Self::hint), or else advice on the key `restart`.
+    /// Like `hint`, or else advice on the key `restart`.
     pub fn hint_in(&self, plan: &Plan) -> Option<&'static str> {
         self.hint().or_else(|| {
             let definition = plan.cluster_definition()?;

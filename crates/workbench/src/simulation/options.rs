@@ -21,7 +21,7 @@ impl Simulation {
         Self { plan, settings: Vec::new(), mode: Mode::Strict, fixes_recovery: false }
     }
 
-    /// A test with a workload of your own; see [`workloads`].
+    /// A test with a workload of your own; see [`crate::workloads`].
     pub fn of(workload: &'static Definition) -> Self {
         glomers_workloads::add(workload);
         Self::new(workload.name)
