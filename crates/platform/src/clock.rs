@@ -33,7 +33,7 @@ impl Stopwatch {
 pub struct CoarseStopwatch(Duration);
 
 #[cfg(not(target_os = "linux"))]
-pub(crate) type CoarseStopwatch = Stopwatch;
+pub type CoarseStopwatch = Stopwatch;
 
 #[cfg(target_os = "linux")]
 impl CoarseStopwatch {
@@ -72,11 +72,11 @@ pub fn cpu_contention() -> f64 {
 
 /// A web page has no such clock.
 #[cfg(not(unix))]
-pub(crate) fn cpu_time() -> Duration {
+pub fn cpu_time() -> Duration {
     Duration::ZERO
 }
 
 #[cfg(not(unix))]
-pub(crate) fn cpu_contention() -> f64 {
+pub fn cpu_contention() -> f64 {
     0.0
 }

@@ -24,4 +24,4 @@ mod wasi;
 #[cfg(unix)]
 pub use unix::{signals, system, threads, tty};
 #[cfg(not(unix))]
-pub(crate) use wasi::{signals, system, threads, tty};
+pub use wasi::{signals, system, threads, tty};

@@ -38,6 +38,6 @@ pub fn playground(
     Err(ServeError::NoNetwork)
 }
 
-pub(crate) fn has_playground() -> bool {
+pub fn has_playground() -> bool {
     false
 }

@@ -106,7 +106,6 @@ impl Store {
     /// # Errors
     ///
     /// As [`open`](Self::open).
-    #[cfg_attr(not(unix), expect(dead_code, reason = "only Unix has the server"))]
     pub fn open_around(path: &Path) -> io::Result<Store> {
         let store = Self::open(path)?;
         if !is_run(&store.root) {
@@ -154,7 +153,6 @@ impl Store {
     /// # Errors
     ///
     /// As [`resolve`](Self::resolve).
-    #[cfg_attr(not(unix), expect(dead_code, reason = "only Unix has the server"))]
     pub fn run(&self, relative: &str) -> Result<RunPath, Refusal> {
         self.run_at(&self.resolve(relative)?).ok_or(Refusal::Missing)
     }

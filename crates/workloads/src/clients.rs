@@ -24,8 +24,9 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize, Serializer};
 
 pub use self::relay::Relay;
-use self::reply_log::ClientLog;
-pub use self::reply_log::{ErrorTally, ReplyFault, ReplyLog, RequestTally, UnusableReplies};
+pub use self::reply_log::{
+    ClientLog, ErrorTally, ReplyFault, ReplyLog, RequestTally, UnusableReplies,
+};
 #[cfg(any(test, feature = "samples"))]
 pub use self::reply_log::{LateReply, reply_log_of};
 pub(crate) use self::uncaught::UncaughtErrors;

@@ -8,26 +8,26 @@ use std::sync::atomic::AtomicUsize;
 use glomers_run::cancel::Cancel;
 use glomers_world::World;
 
-pub(crate) fn watch() -> &'static AtomicUsize {
+pub fn watch() -> &'static AtomicUsize {
     static NEVER: AtomicUsize = AtomicUsize::new(0);
     &NEVER
 }
 
-pub(crate) fn cancel() -> &'static Cancel {
+pub fn cancel() -> &'static Cancel {
     static NEVER: LazyLock<Cancel> = LazyLock::new(Cancel::default);
     &NEVER
 }
 
-pub(crate) fn is_status_wanted() -> bool {
+pub fn is_status_wanted() -> bool {
     false
 }
 
-pub(crate) fn ask_for_status() {}
+pub fn ask_for_status() {}
 
-pub(crate) struct Wake;
+pub struct Wake;
 
 impl Wake {
-    pub(crate) fn on_signal(_: &mut World) -> io::Result<Self> {
+    pub fn on_signal(_: &mut World) -> io::Result<Self> {
         Err(io::ErrorKind::Unsupported.into())
     }
 }

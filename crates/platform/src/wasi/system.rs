@@ -6,37 +6,37 @@ use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 use std::{env, io};
 
-pub(crate) const HAS_PROCESSES: bool = false;
+pub const HAS_PROCESSES: bool = false;
 
-pub(crate) type Locked = File;
+pub type Locked = File;
 
-pub(crate) fn lock(file: File) -> io::Result<Locked> {
+pub fn lock(file: File) -> io::Result<Locked> {
     Ok(file)
 }
 
-pub(crate) fn lock_shared(file: File) -> io::Result<Locked> {
+pub fn lock_shared(file: File) -> io::Result<Locked> {
     Ok(file)
 }
 
-pub(crate) fn open_directory(path: &Path) -> io::Result<File> {
+pub fn open_directory(path: &Path) -> io::Result<File> {
     File::open(path)
 }
 
-pub(crate) fn open_without_waiting(path: &Path) -> io::Result<File> {
+pub fn open_without_waiting(path: &Path) -> io::Result<File> {
     File::open(path)
 }
 
-pub(crate) fn create_private(path: &Path) -> io::Result<File> {
+pub fn create_private(path: &Path) -> io::Result<File> {
     OpenOptions::new().write(true).create_new(true).open(path)
 }
 
 #[expect(deprecated, reason = "the standard library has no other stable function for a link here")]
-pub(crate) fn link(target: &Path, link: &Path) -> io::Result<()> {
+pub fn link(target: &Path, link: &Path) -> io::Result<()> {
     fs::soft_link(target, link)
 }
 
 /// The standard library has no such function for WebAssembly.
-pub(crate) fn canonical(path: &Path) -> io::Result<PathBuf> {
+pub fn canonical(path: &Path) -> io::Result<PathBuf> {
     const MAX_LINKS: usize = 32;
     let mut canonical = PathBuf::new();
     let mut links = 0;
@@ -68,23 +68,23 @@ fn parts_of(path: &Path) -> Vec<PathBuf> {
     path.components().rev().map(|part| PathBuf::from(part.as_os_str())).collect()
 }
 
-pub(crate) fn path_from_bytes(bytes: Vec<u8>) -> PathBuf {
+pub fn path_from_bytes(bytes: Vec<u8>) -> PathBuf {
     String::from_utf8(bytes).unwrap_or_default().into()
 }
 
-pub(crate) fn is_executable(_: &Metadata) -> bool {
+pub fn is_executable(_: &Metadata) -> bool {
     true
 }
 
-pub(crate) fn make_executable(_: &Path) -> io::Result<()> {
+pub fn make_executable(_: &Path) -> io::Result<()> {
     Ok(())
 }
 
-pub(crate) fn disk_bytes(file: &Metadata) -> u64 {
+pub fn disk_bytes(file: &Metadata) -> u64 {
     file.len()
 }
 
-pub(crate) fn identity(file: &Metadata) -> (u64, i64, i64) {
+pub fn identity(file: &Metadata) -> (u64, i64, i64) {
     let changed = file.modified().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
     changed.map_or((0, 0, 0), |since| {
         (0, since.as_secs().cast_signed(), i64::from(since.subsec_nanos()))
@@ -92,7 +92,7 @@ pub(crate) fn identity(file: &Metadata) -> (u64, i64, i64) {
 }
 
 /// A file with the name of this program, since command lines name programs by their files.
-pub(crate) fn this_program() -> io::Result<PathBuf> {
+pub fn this_program() -> io::Result<PathBuf> {
     let path = PathBuf::from("/bin/glomers");
     if !path.exists() {
         fs::create_dir_all("/bin")?;
@@ -103,7 +103,7 @@ pub(crate) fn this_program() -> io::Result<PathBuf> {
 
 /// Sets up the environment that a program expects. WebAssembly starts in the root, and `PWD` names
 /// the directory that the page wants.
-pub(crate) fn enter_working_directory() {
+pub fn enter_working_directory() {
     // Command lines may name this program, which contains the bundled nodes.
     let _ = this_program();
     if let Some(directory) = env::var_os("PWD") {
@@ -112,15 +112,15 @@ pub(crate) fn enter_working_directory() {
     }
 }
 
-pub(crate) fn temporary_directory() -> PathBuf {
+pub fn temporary_directory() -> PathBuf {
     let path = PathBuf::from("/tmp");
     // If it can't be created, its first use reports the error.
     let _ = fs::create_dir_all(&path);
     path
 }
 
-pub(crate) fn process_id() -> u32 {
+pub fn process_id() -> u32 {
     1
 }
 
-pub(crate) fn raise_file_limit() {}
+pub fn raise_file_limit() {}

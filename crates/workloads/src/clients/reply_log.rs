@@ -321,6 +321,7 @@ impl ClientLog {
         state.last_msg_id
     }
 
+    /// Records that a request has had no reply in time.
     pub fn timed_out(&self, kind: &'static str, msg_id: u64, node: &NodeId, timeout: Duration) {
         let mut shared = self.shared.borrow_mut();
         let tally = shared.tally(kind);
@@ -354,6 +355,7 @@ impl ClientLog {
         }
     }
 
+    /// Records an error reply.
     pub fn failed(&self, kind: &'static str, node: &NodeId, error: &RpcError) {
         let mut shared = self.shared.borrow_mut();
         let errors = &mut shared.tally(kind).errors;
