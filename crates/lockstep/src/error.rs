@@ -82,6 +82,12 @@ pub enum StartError {
         /// The program's path.
         path: PathBuf,
     },
+    /// The program's first files can't be written.
+    #[error(transparent)]
+    Files {
+        /// The system's error.
+        error: io::Error,
+    },
     /// This process is out of descriptors, memory or processes.
     #[error("the program cannot be started: {0}")]
     Io(#[from] io::Error),

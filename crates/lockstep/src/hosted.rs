@@ -16,7 +16,7 @@ use crate::error::{StartError, StepError};
 use crate::losses::Loss;
 use crate::machine::SyncMode;
 use crate::net::{
-    Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, ServedPorts, SocketEvent,
+    Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent,
 };
 use crate::outcome::{Counters, Notice, Output, StuckThread};
 use crate::program::Program;
@@ -141,10 +141,6 @@ impl Tree {
     /// A hosted program has no sockets.
     pub(crate) fn take_socket_events(&mut self) -> Vec<SocketEvent> {
         Vec::new()
-    }
-
-    pub(crate) fn served_ports(&self) -> ServedPorts {
-        ServedPorts::new()
     }
 
     pub(crate) fn listeners(&self) -> Vec<SocketAddrV4> {

@@ -155,11 +155,15 @@
 //! and `error` hold the results. `net` has the types of a simulated network. Each other public
 //! module has the types of one optional feature of a process, such as [`stalls`] or [`frames`].
 //!
+//! [`cache`] spares runs what earlier ones have executed, and `calls` has what its tapes hold.
+//!
 //! `linux` is the supervisor, and lists its own modules. `hosted` replaces the supervisor on
 //! WebAssembly, where the host page runs the programs through imported functions (which are
 //! `unsafe`). `unsupported` covers all other systems.
 
+pub mod cache;
 pub mod call_log;
+mod calls;
 pub mod data_files;
 mod error;
 pub mod exec_filter;

@@ -297,7 +297,7 @@ pub enum DatagramError {
 }
 
 /// Something that arrives for an existing connection.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq)]
 #[cfg_attr(not(supervisor), expect(dead_code, reason = "only the supervisor has sockets"))]
 pub(crate) enum Arrival<'a> {
     Accepted,

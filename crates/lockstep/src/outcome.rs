@@ -18,7 +18,6 @@ impl Output {
         self.stderr.clear();
     }
 
-    #[cfg_attr(not(supervisor), expect(dead_code, reason = "only the supervisor produces output"))]
     pub(crate) fn append(&mut self, other: &mut Output) {
         self.stdout.append(&mut other.stdout);
         self.stderr.append(&mut other.stderr);

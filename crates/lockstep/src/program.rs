@@ -91,6 +91,27 @@ impl Program {
         Program { stalling, is_launcher, ..self }
     }
 
+    /// Whether both behave identically, given equal files and calls and enough CPU time.
+    #[cfg(supervisor)]
+    pub(crate) fn is_like(&self, other: &Program) -> bool {
+        let without_run = |machine: &Option<Machine>| {
+            machine.clone().map(|mut machine| (machine.folders.neighbors.take().is_some(), machine))
+        };
+        macro_rules! compare {
+            ($($field:ident)*; $($ignored:ident)*) => {{
+                let Program { $($field,)* $($ignored: _,)* machine } = self;
+                $(*$field == other.$field &&)* without_run(machine) == without_run(&other.machine)
+            }};
+        }
+        compare!(
+            seed path arguments directory inherits_environment environment network unix_time_ns
+            cpu_count has_virtual_counter has_clock_page polls_after_timeout has_go_event_loop
+            output_limit disk_scratch sync_latency stalling is_launcher logs_calls
+            has_random_nudges features;
+            cpu shares_cpu budget interrupt exec_filter
+        )
+    }
+
     /// Adds an argument.
     #[must_use]
     pub fn argument(mut self, argument: impl Into<OsString>) -> Program {

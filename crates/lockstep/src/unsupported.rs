@@ -9,7 +9,7 @@ use crate::error::{StartError, StepError};
 use crate::losses::Loss;
 use crate::machine::SyncMode;
 use crate::net::{
-    Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, ServedPorts, SocketEvent,
+    Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent,
 };
 use crate::outcome::{Counters, Notice, Output, StuckThread};
 use crate::program::Program;
@@ -46,10 +46,6 @@ impl Tree {
     }
 
     pub(crate) fn take_socket_events(&mut self) -> Vec<SocketEvent> {
-        match self.never {}
-    }
-
-    pub(crate) fn served_ports(&self) -> ServedPorts {
         match self.never {}
     }
 

@@ -6,6 +6,7 @@
 //! - `arch`: the registers, call numbers, addresses and machine code of one processor;
 //! - `elf`: the sections of an executable; `code`: its functions, and the stacks of threads;
 //! - `error`: whose error a failed request is;
+//! - `copying`: the rules by which the supervisor's state follows a copy of a program;
 //! - `affinity`: the CPUs of the supervising threads;
 //! - `watchdog`: the only code that measures real time and CPU time.
 
@@ -13,6 +14,7 @@ pub(super) mod affinity;
 pub(super) mod arch;
 pub(super) mod call;
 pub(super) mod code;
+pub(super) mod copying;
 pub(super) mod elf;
 mod error;
 pub(super) mod injection;

@@ -8,7 +8,7 @@
 //! - `clock_page`: replaces the vDSO, so that reading a clock needs no system call;
 //! - `shortcuts`: makes room for code that answers other frequent calls;
 //! - `java`: an option that Java needs;
-//! - `inbox`: copies a program's file descriptors where `pidfd_getfd` is forbidden.
+//! - `inbox`: passes descriptors to and from a program without `pidfd_getfd`.
 
 mod addresses;
 pub(super) mod clock_page;

@@ -6,12 +6,15 @@ use std::time::Duration;
 use super::Process;
 use crate::host::Miss;
 use crate::net::ConnectionId;
+#[cfg(supervisor)]
+use crate::imp::Tree;
+use crate::calls::{Call, Reply};
 
 impl Process {
     /// Whether it has volumes. What another machine does in them is [news](Self::has_news).
     pub fn has_volumes(&self) -> bool {
         #[cfg(supervisor)]
-        return self.tree.has_volumes();
+        return self.tree.get().is_some_and(Tree::has_volumes);
         #[cfg(not(supervisor))]
         false
     }
@@ -20,15 +23,12 @@ impl Process {
     /// [budget](crate::Program::budget), unless one of its threads is spinning.
     pub fn record_reply(&mut self) {
         #[cfg(supervisor)]
-        self.tree.record_reply();
+        self.tree.get_mut().into_iter().for_each(Tree::record_reply);
     }
 
     /// For how much virtual time it has always had a spinning thread, as of its last step.
     pub fn spin_duration(&self) -> Duration {
-        #[cfg(supervisor)]
-        return self.tree.spin_duration();
-        #[cfg(not(supervisor))]
-        Duration::ZERO
+        self.view.spin_duration
     }
 
     /// The exposed connections that the machine has made to itself
@@ -37,17 +37,17 @@ impl Process {
     /// Call it after [`take_socket_events`](Self::take_socket_events), which has a
     /// `Connect` for each of them. Unlike any other, such a connection is already established.
     pub fn take_loopback_pairs(&mut self) -> BTreeMap<ConnectionId, ConnectionId> {
-        #[cfg(supervisor)]
-        return self.tree.take_loopback_pairs();
-        #[cfg(not(supervisor))]
-        BTreeMap::new()
+        match self.take(Call::TakeLoopbackPairs) {
+            Reply::LoopbackPairs(taken) => taken,
+            _ => BTreeMap::new(),
+        }
     }
 
     /// Its misses since the last call, without repetitions.
     pub fn take_misses(&mut self) -> Vec<Miss> {
-        #[cfg(supervisor)]
-        return self.tree.take_misses();
-        #[cfg(not(supervisor))]
-        Vec::new()
+        match self.take(Call::TakeMisses) {
+            Reply::Misses(taken) => taken,
+            _ => Vec::new(),
+        }
     }
 }

@@ -6,6 +6,9 @@ use super::Process;
 use crate::net::{
     Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, ServedPorts, SocketEvent,
 };
+use std::borrow::Cow;
+use crate::calls::{Call, Reply};
+use crate::imp::Tree;
 
 /// The sockets of a program that has a [network](crate::net).
 ///
@@ -18,7 +21,10 @@ impl Process {
     /// Steps produce events, and so do the other methods here. Once the program has ended, the
     /// events close or reset all its connections.
     pub fn take_socket_events(&mut self) -> Vec<SocketEvent> {
-        self.tree.take_socket_events()
+        match self.take(Call::TakeEvents) {
+            Reply::Events(taken) => taken,
+            _ => Vec::new(),
+        }
     }
 
     /// The addresses on which the program listens for TCP connections, in ascending order. There
@@ -26,12 +32,12 @@ impl Process {
     ///
     /// A listener for IPv6 alone is reachable only through loopback, and appears as `127.0.0.1`.
     pub fn listeners(&self) -> Vec<SocketAddrV4> {
-        self.tree.listeners()
+        self.ask(Tree::listeners)
     }
 
     /// Every port that the program has served so far, even if it has ended.
     pub fn served_ports(&self) -> ServedPorts {
-        self.tree.served_ports()
+        ServedPorts::clone(&self.view.served_ports)
     }
 
     /// Adds a connection from `remote` to the backlog of the socket that listens on `local`. This
@@ -47,41 +53,47 @@ impl Process {
         local: SocketAddrV4,
         remote: SocketAddrV4,
     ) -> Result<ConnectionId, ConnectionError> {
-        self.tree.accept_connection(local, remote)
+        match self.call(Call::Accept { local, remote }) {
+            Reply::Accepted(result) => result,
+            _ => Err(ConnectionError::Refused),
+        }
     }
 
     /// Establishes a connection that the program began with a [`SocketEvent::Connect`].
     pub fn complete_connect(&mut self, connection: ConnectionId) {
-        self.tree.arrive(connection, Arrival::Accepted);
+        self.call(Call::Arrive(connection, Arrival::Accepted));
     }
 
     /// Queues data for the program. [`SocketEvent::Received`] reports how much of it has entered
     /// the receive buffer.
     pub fn deliver(&mut self, connection: ConnectionId, bytes: &[u8]) {
-        self.tree.arrive(connection, Arrival::Data(bytes));
+        self.call(Call::Deliver(connection, bytes.into()));
     }
 
     /// Lets the program read end-of-file after the data that has been delivered.
     pub fn deliver_shutdown(&mut self, connection: ConnectionId) {
-        self.tree.arrive(connection, Arrival::Shutdown);
+        self.call(Call::Arrive(connection, Arrival::Shutdown));
     }
 
     /// Reports that the other end has received this many more bytes, so that the program may send
     /// as many again.
     pub fn acknowledge(&mut self, connection: ConnectionId, bytes: usize) {
-        self.tree.arrive(connection, Arrival::Acknowledgment(bytes));
+        self.call(Call::Arrive(connection, Arrival::Acknowledgment(bytes)));
     }
 
     /// Ends a connection or a pending `connect` with an error. The program can still read what is
     /// in its receive buffer.
     pub fn fail_connection(&mut self, connection: ConnectionId, error: ConnectionError) {
-        self.tree.arrive(connection, Arrival::Failure(error));
+        self.call(Call::Arrive(connection, Arrival::Failure(error)));
     }
 
     /// Returns the datagrams that the program has sent to other machines since the last call, in
     /// order. Beyond 16 MiB they are [lost](crate::Notice::LostDatagram).
     pub fn take_datagrams(&mut self) -> Vec<Datagram> {
-        self.tree.take_datagrams()
+        match self.take(Call::TakeDatagrams) {
+            Reply::Datagrams(taken) => taken,
+            _ => Vec::new(),
+        }
     }
 
     /// Adds a datagram to the receive buffer of the socket at its destination.
@@ -90,12 +102,20 @@ impl Process {
     ///
     /// If there is no such socket, or its buffer is full.
     pub fn deliver_datagram(&mut self, datagram: &Datagram) -> Result<(), DatagramError> {
-        self.tree.deliver_datagram(datagram)
+        match self.call(Call::DeliverDatagram(Cow::Borrowed(datagram))) {
+            Reply::Delivered(result) => result,
+            _ => Err(DatagramError::Refused),
+        }
     }
 
     /// Reports that a datagram from `local` was [refused](DatagramError::Refused) at `remote`. If a
     /// socket is connected between these addresses, its next call fails with `ECONNREFUSED`.
     pub fn refuse_datagram(&mut self, local: SocketAddrV4, remote: SocketAddrV4) {
-        self.tree.refuse_datagram(local, remote);
+        self.call(Call::RefuseDatagram { local, remote });
+    }
+
+    /// Most steps leave nothing to take, and then no call is needed.
+    pub(super) fn take(&mut self, call: Call<'_>) -> Reply {
+        if self.view.has_traffic { self.call(call) } else { Reply::None }
     }
 }

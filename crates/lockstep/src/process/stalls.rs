@@ -2,12 +2,14 @@
 
 use super::Process;
 use crate::stalls::{Restriction, Search, Site, Stall, StallId};
+#[cfg(supervisor)]
+use std::mem::take;
 
 impl Process {
     /// The new calls of a [`Search::Census`], each with the number of equal ones before it.
     pub fn take_census(&mut self) -> Vec<(String, u32)> {
         #[cfg(supervisor)]
-        return std::mem::take(&mut self.tree.stalls.changes.census);
+        return self.tree.get_mut().map(|it| take(&mut it.stalls.changes.census)).unwrap_or_default();
         #[cfg(not(supervisor))]
         Vec::new()
     }
@@ -17,27 +19,27 @@ impl Process {
 impl Process {
     /// Stalls the next thread that reaches a site.
     pub fn plan_stall(&mut self, site: Site) -> StallId {
-        self.tree.stalls.arms.plan(site)
+        self.leave_tape(|tree| tree.stalls.arms.plan(site)).unwrap_or_default()
     }
 
     /// Replaces the search for stalls.
     pub fn search_stalls(&mut self, search: Search) {
-        self.tree.stalls.set_search(search);
+        self.leave_tape(|tree| tree.stalls.set_search(search));
     }
 
     /// The stalls that have begun since the last call. Each lasts until the caller ends it.
     pub fn take_stalls(&mut self) -> Vec<Stall> {
-        std::mem::take(&mut self.tree.stalls.begun)
+        self.tree.get_mut().map(|tree| take(&mut tree.stalls.begun)).unwrap_or_default()
     }
 
     /// Ends or cancels a stall. Returns whether that has made a thread ready.
     pub fn end_stall(&mut self, id: StallId) -> bool {
-        self.tree.end_stall(id)
+        self.leave_tape(|tree| tree.end_stall(id)).unwrap_or(false)
     }
 
     /// Why the program can't be stalled at every kind of site, if that is so.
     pub fn stall_restriction(&self) -> Option<Restriction> {
-        self.tree.stalls.restriction
+        self.tree.get()?.stalls.restriction
     }
 }
 

@@ -17,6 +17,7 @@ use crate::linux::models::handle::key_of;
 use crate::linux::state::request::{Action, Outcome, Request};
 use crate::linux::state::syncs::track;
 use crate::linux::state::tree::Tree;
+use nix::sys::stat::fstat;
 
 /// The flags of `mmap` for a shared mapping of a file.
 pub(super) const SHARED_FILE: [Condition; 1] = [Condition::masked(
@@ -30,10 +31,13 @@ pub(super) const WRITABLE: [Condition; 1] =
 
 pub(super) fn mmap(tree: &mut Tree, request: &mut Request) -> Outcome {
     let descriptor = request.int(4);
-    let mode = fcntl(tree.tasks.copy(request, descriptor)?, FcntlArg::F_GETFL)?;
+    let file = tree.tasks.copy(request, descriptor)?;
+    let mode = fcntl(&file, FcntlArg::F_GETFL)?;
     if OFlag::from_bits_retain(mode) & OFlag::O_ACCMODE != OFlag::O_RDWR {
         return Ok(Action::Execute);
     }
+    let status = fstat(&file)?;
+    tree.storage.mapped_files.insert((status.st_dev, status.st_ino));
     if track(tree, |disk| Ok(disk.needs_mappings())) == Some(true)
         && let Some(inodes) = mapped_inodes(tree)
     {

@@ -276,7 +276,7 @@ fn process_statistics(tree: &Tree, id: Id, path: &str) -> Option<String> {
     };
     let tid = tree.tasks.threads.get(&subject)?.tid;
     let real = || fs::read_to_string(format!("/proc/{tid}/{name}")).ok();
-    statistics::of_process(name, real, |tid| tree.tasks.id_of(tid) as Id)
+    statistics::of_process(name, real, |tid| tree.tasks.relative_of(subject, tid) as Id)
 }
 
 #[cfg(test)]

@@ -15,6 +15,7 @@ use crate::linux::state::spinning::count_query;
 use crate::linux::state::tasks::PARENT_ID;
 use crate::linux::state::tree::Tree;
 use crate::linux::state::wait::{Event, Wait};
+use crate::linux::kernel::Id;
 
 /// The flag that would hide a new thread from the supervisor.
 const UNTRACED: u64 = libc::CLONE_UNTRACED as u64;
@@ -103,14 +104,15 @@ pub(super) fn getppid(tree: &mut Tree, request: &mut Request) -> Outcome {
 
 /// The supervisor adopts orphans, which see the id of `init` instead.
 pub(super) fn return_parent(tree: &mut Tree, request: &mut Request, _: &Finish) -> Outcome {
-    let parent = tree.tasks.id_of(request.result());
+    let parent = tree.tasks.relative_of(request.id, request.result());
     let is_root = tree.tasks.thread(request.id).process == tree.tasks.root;
     Ok(Action::Return(if parent == PARENT_ID.into() && !is_root { 1 } else { parent }))
 }
 
 /// Makes the call with `WNOHANG`. Its result determines whether the thread must wait.
 pub(super) fn wait4(tree: &mut Tree, request: &mut Request) -> Outcome {
-    translate(tree, request, &[0])?;
+    let child = tree.tasks.child_tid_of(request.int(0));
+    request.replace_argument(0, child as u64);
     Ok(without_hanging(tree, request, 2).unwrap_or(Action::finish()))
 }
 
@@ -133,16 +135,20 @@ pub(super) fn waited4(tree: &mut Tree, request: &mut Request, _: &Finish) -> Out
     if request.result() == 0 && !request.has_flag(2, libc::WNOHANG) {
         return Ok(Wait::for_event(Event::Child).restartable().into());
     }
-    if request.result() > 0 {
+    let child = tree.tasks.id_of(request.result());
+    if child > 0 {
+        if let Some(status) = tree.tasks.status_of(child as Id).filter(|_| request.argument(1) != 0) {
+            request.memory.write_i32(request.argument(1), status)?;
+        }
         reaped(tree, request, 3)?;
     }
-    Ok(Action::Return(tree.tasks.id_of(request.result())))
+    Ok(Action::Return(child))
 }
 
 pub(super) fn waitid(tree: &mut Tree, request: &mut Request) -> Outcome {
     let id = request.int(1);
     match request.int(0) as libc::idtype_t {
-        libc::P_PID => request.replace_argument(1, tree.tasks.tid_of(id) as u64),
+        libc::P_PID => request.replace_argument(1, tree.tasks.child_tid_of(id) as u64),
         libc::P_PGID => request.replace_argument(1, tree.tasks.group_of(id) as u64),
         _ => {}
     }
@@ -161,8 +167,10 @@ pub(super) fn waited_id(tree: &mut Tree, request: &mut Request, info: &Finish) -
     }
     let found = SignalInfo::from_words(request.memory.words(info.number)?);
     if found.source != 0 {
-        let child = as_seen(tree, request.id, found).source;
-        request.memory.write_i32(info.number + 16, child)?;
+        // The kernel leaves the times as they were.
+        let mut seen = as_seen(tree, request.id, found);
+        seen.times = found.times;
+        request.memory.write_words(info.number, seen.to_words())?;
         reaped(tree, request, 4)?;
     } else if let Some(change) = stop_or_continuation(tree, request)? {
         request.memory.write_words(info.number, change.to_words())?;
@@ -186,8 +194,7 @@ fn stop_or_continuation(tree: &mut Tree, request: &Request) -> Result<Option<Sig
         (libc::P_PID, id) => Children::One(tree.tasks.tid_of(id)),
         (libc::P_PGID, id) => Children::Group(tree.tasks.group_of(id)),
         (libc::P_PIDFD, descriptor) => {
-            let description = procfs::describe(&tree.tasks.copy(request, descriptor)?);
-            let tid = procfs::field(&description, "Pid").and_then(|it| it.parse().ok());
+            let tid = procfs::process_of(&tree.tasks.copy(request, descriptor)?);
             Children::One(tid.ok_or(Errno::EBADF)?)
         }
         _ => Children::All,

@@ -94,6 +94,9 @@ pub(super) fn read_signals(tree: &mut Tree, request: &mut Request, _: &Finish) -
         memory.write_i32(record + 8, seen.code)?;
         memory.write_i32(source, seen.source)?;
         memory.write_i32(record + 32, seen.user_or_overrun)?;
+        if seen.is_about_end() {
+            memory.write_i32(record + 40, seen.value as i32)?;
+        }
         // The CPU times of a child.
         memory.write_words(record + 56, [0, 0])?;
     }

@@ -10,7 +10,7 @@ use nix::sys::stat::fstat;
 use super::buffers::{read_size, write_sized};
 use super::net::{self, queries, setup, simulated_argument};
 use super::{paths, reads, unix_names};
-use crate::linux::kernel::{Result, optional, sockets, sys};
+use crate::linux::kernel::{Result, optional, procfs, sockets, sys};
 use crate::linux::models::machine::paths::{Intent, Resolved, as_path};
 use crate::linux::net::socket::Inode;
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
@@ -35,6 +35,24 @@ pub(super) fn socket(tree: &mut Tree, request: &mut Request) -> Outcome {
     }
     tree.notice(Notice::OpenedNetworkSocket);
     Ok(Action::finish())
+}
+
+/// Records a new pair. The kernel doesn't say which socket is the peer of another.
+pub(super) fn paired(tree: &mut Tree, request: &mut Request, _: &Finish) -> Outcome {
+    /// Beyond this number, the oldest pairs are forgotten. A program that still has one is no
+    /// longer copied.
+    const MAX_PAIRS: usize = 4096;
+    if request.result() == 0 {
+        let inode = |offset| -> Result<u64> {
+            let descriptor = request.memory.i32(request.argument(3) + offset)?;
+            Ok(procfs::file_status(request.tid(), descriptor)?.st_ino)
+        };
+        if tree.socket_pairs.len() == MAX_PAIRS {
+            tree.socket_pairs.pop_first();
+        }
+        tree.socket_pairs.insert([inode(0)?, inode(4)?]);
+    }
+    request.as_executed()
 }
 
 pub(super) fn created(tree: &mut Tree, request: &mut Request, _: &Finish) -> Outcome {

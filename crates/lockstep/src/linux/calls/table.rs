@@ -65,12 +65,14 @@ pub(crate) fn filter_for(program: &Program) -> BpfProgram {
     const OUTPUT: [Condition; 2] = [Condition::equal(0, 1), Condition::equal(0, 2)];
     let has_network = program.network.is_some();
     let is_tracked = program.disk_scratch.is_some();
+    let has_disk = is_tracked || program.machine.is_some();
     compile(|when| match when {
         When::Never => None,
         When::Always => Some(Trap::Always),
         When::If(conditions) => Some(Trap::If(conditions)),
         When::OnMachine => program.machine.as_ref().map(|_| Trap::Always),
-        When::OnDisk => (is_tracked || program.machine.is_some()).then_some(Trap::Always),
+        When::OnDisk => has_disk.then_some(Trap::Always),
+        When::OnDiskIf(conditions) => has_disk.then_some(Trap::If(conditions)),
         When::TrackedIf(conditions) => is_tracked.then_some(Trap::If(conditions)),
         When::OnNetwork => has_network.then_some(Trap::Always),
         // A write that has filled its pipe can be finished only if its descriptor is known.

@@ -55,8 +55,7 @@ pub(super) fn on_cloned(tree: &mut Tree, id: Id) -> Handled {
         let Ok(pidfd) = sys::open_pidfd(new_tid) else {
             // The parent sees a child that died immediately.
             tree.notice(Notice::TooManyProcesses);
-            sys::kill(new_tid, libc::SIGKILL);
-            wait_for_end(new_tid);
+            ptrace::end(new_tid);
             ptrace::resume(tid, Until::CallBoundary)?;
             return Ok(Flow::Runs(id));
         };
@@ -349,13 +348,13 @@ fn await_end(tree: &mut Tree, process: Id) -> i32 {
     wait_for_end(leader_tid)
 }
 
-fn remove_process(tree: &mut Tree, process: Id) {
+fn remove_process(tree: &mut Tree, process: Id, raw_status: i32) {
     tree.tasks.threads_of(process).into_iter().for_each(|id| forget_thread(tree, id));
-    tree.tasks.end_process(process);
+    tree.tasks.end_process(process, raw_status);
 }
 
 fn forget_process(tree: &mut Tree, process: Id, raw_status: i32) -> Flow {
-    remove_process(tree, process);
+    remove_process(tree, process, raw_status);
     tree.timers.remove(|key| match key {
         Key::Alarm { process: owner } | Key::Posix { process: owner, .. } => owner == process,
         Key::File { .. } => false,
@@ -412,8 +411,8 @@ pub(super) fn kill_all(tree: &mut Tree) {
     tree.tasks.processes.keys().for_each(|&process| send_sigkill(tree, process));
     // Children before parents: then each is reaped by its parent's end as well.
     while let Some((&process, _)) = tree.tasks.processes.last_key_value() {
-        await_end(tree, process);
-        remove_process(tree, process);
+        let raw_status = await_end(tree, process);
+        remove_process(tree, process, raw_status);
     }
     tree.tasks.forget_reaped();
     tree.timers.remove(|_| true);

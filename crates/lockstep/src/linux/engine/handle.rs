@@ -38,7 +38,7 @@ use crate::linux::state::{readiness, syncs, volumes};
 use crate::losses::Loss;
 use crate::machine::SyncMode;
 use crate::net::{
-    Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, ServedPorts, SocketEvent,
+    Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent,
 };
 use crate::outcome::{Activity, Notice, Output, StuckThread, call_name};
 use crate::program::Program;
@@ -49,7 +49,7 @@ impl Tree {
         arch::set_own_traps(false);
         raise_descriptor_limit();
         let (mut program, seed) = (program.clone(), program.seed);
-        let shared_cpu = if program.shares_cpu { SharedCpu::of_this_thread() } else { None };
+        let shared_cpu = SharedCpu::of(&program);
         program.cpu = program.cpu.or(shared_cpu.as_ref().map(|shared| shared.number));
         let directory = program.directory.as_deref().unwrap_or(Path::new("."));
         let provided = program.network.as_ref().map(host_files::in_etc).unwrap_or_default();
@@ -77,6 +77,7 @@ impl Tree {
             machine,
             net,
             socket_timeouts: Default::default(),
+            socket_pairs: Default::default(),
             passes_credentials: false,
             pipes: Default::default(),
             streams: Streams::new(stdin, stdout, stderr, program.output_limit)?,
@@ -304,8 +305,9 @@ impl Tree {
         self.net.as_mut().map(|stack| std::mem::take(&mut stack.misses)).unwrap_or_default()
     }
 
-    pub(crate) fn served_ports(&self) -> ServedPorts {
-        self.net.as_ref().map(|stack| stack.served_ports.clone()).unwrap_or_default()
+    /// Whether there may be events, datagrams, loopback pairs or misses to take.
+    pub(crate) fn has_traffic(&self) -> bool {
+        self.net.as_ref().is_some_and(|stack| self.exit.is_some() || stack.has_traffic())
     }
 
     pub(crate) fn listeners(&self) -> Vec<SocketAddrV4> {

@@ -6,15 +6,20 @@ use std::rc::{Rc, Weak};
 
 use nix::sched::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
 use nix::unistd::Pid;
+use crate::program::Program;
 
 /// The id that refers to the calling thread.
 const THIS_THREAD: Pid = Pid::from_raw(0);
 
 /// Binds the calling thread to one CPU.
 pub(crate) fn bind_this_thread(cpu: usize) -> io::Result<()> {
+    bind(THIS_THREAD.as_raw(), cpu)
+}
+
+pub(crate) fn bind(thread: super::Tid, cpu: usize) -> io::Result<()> {
     let mut set = CpuSet::new();
     set.set(cpu)?;
-    Ok(sched_setaffinity(THIS_THREAD, &set)?)
+    Ok(sched_setaffinity(Pid::from_raw(thread), &set)?)
 }
 
 /// Binds the calling thread to one of the CPUs that it may use. If the system does not list them,
@@ -38,8 +43,12 @@ pub(crate) struct SharedCpu {
 
 impl SharedCpu {
     /// The CPU that this thread's programs already share, or else the thread's current one. `None`
-    /// if the system refuses.
-    pub(crate) fn of_this_thread() -> Option<Rc<SharedCpu>> {
+    /// if the program shares none, or the system refuses.
+    pub(crate) fn of(program: &Program) -> Option<Rc<SharedCpu>> {
+        program.shares_cpu.then(SharedCpu::of_this_thread)?
+    }
+
+    fn of_this_thread() -> Option<Rc<SharedCpu>> {
         thread_local! {
             static SHARED: RefCell<Weak<SharedCpu>> = const { RefCell::new(Weak::new()) };
         }

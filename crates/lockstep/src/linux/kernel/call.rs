@@ -10,6 +10,7 @@ use super::injection::Injector;
 use super::memory::Memory;
 use super::ptrace::{self, Until};
 use super::{Result, Tid};
+use crate::linux::kernel::copying::copy_rules;
 
 /// The kernel's internal results of a call that a signal interrupts. If a handler runs, the call
 /// fails with `EINTR`; otherwise it is restarted. With `RESTART_IF_ASKED`, it is also restarted
@@ -38,6 +39,16 @@ pub(crate) struct Call {
     /// The addresses and old contents of the memory that holds replaced arguments.
     borrowed: Vec<(u64, Vec<u8>)>,
 }
+
+copy_rules!(Call {
+    memory: translated(|old, restorer| Ok(Memory(restorer.tid(old.0)?))),
+    number: same,
+    arguments: same,
+    replacement: same,
+    result: same,
+    registers: same,
+    borrowed: same,
+});
 
 impl Call {
     /// The call at which a thread has been trapped.

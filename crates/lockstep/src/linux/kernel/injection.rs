@@ -38,6 +38,13 @@ impl Injector {
         result
     }
 
+    /// Makes calls in a new thread, which blocks all signals and has not run yet. The thread gets
+    /// these registers, which are those of another one at a trapped call.
+    pub(crate) fn of_new(tid: Tid, registers: Registers) -> Injector {
+        let (instruction, free_stack) = (registers.call_instruction(), registers.free_stack());
+        Injector { memory: Memory(tid), registers, instruction, is_trapped: false, free_stack }
+    }
+
     /// Makes calls in a thread that is stopped before its own call, or after it.
     pub(super) fn at_call<T>(
         tid: Tid,
@@ -87,6 +94,44 @@ impl Injector {
         }
     }
 
+    /// Creates a thread or a process, and waits until it has stopped. All signals must be blocked.
+    pub(crate) fn spawn(&mut self, flags: i32) -> Result<Injector> {
+        let tid = self.call(Sysno::clone, &[flags as u64])? as Tid;
+        match ptrace::wait(tid) {
+            Status::Paused => Ok(Injector::of_new(tid, self.registers)),
+            _ => Err(Error::Gone),
+        }
+    }
+
+    /// Makes a [new](Self::of_new) thread stop before the call in these registers.
+    pub(crate) fn trap_at(&mut self, registers: &Registers) -> Result<()> {
+        trap_again(self.tid(), registers, registers.call_number(), registers.arguments())
+    }
+
+    /// Changes the registers of a [new](Self::of_new) thread that has made no call yet.
+    pub(crate) fn with_registers(self, registers: Registers) -> Injector {
+        Injector::of_new(self.tid(), registers)
+    }
+
+    pub(crate) fn tid(&self) -> Tid {
+        self.memory.0
+    }
+
+    /// Makes a call that needs these bytes in the program's memory. `arguments` gets their address.
+    /// Returns them as the call has left them.
+    pub(crate) fn call_with<const N: usize>(
+        &mut self,
+        call: Sysno,
+        bytes: &[u8],
+        arguments: impl FnOnce(u64) -> [u64; N],
+    ) -> Result<Vec<u8>> {
+        let make_call = |injector: &mut Injector, address| {
+            injector.call(call, &arguments(address))?;
+            injector.memory.vec(address, bytes.len())
+        };
+        self.with_data(bytes.len(), |_| bytes.to_vec(), make_call)
+    }
+
     /// Makes calls that need data in the program's memory. `data` gets the data's address, and
     /// returns `length` bytes.
     pub(crate) fn with_data<T>(
@@ -122,7 +167,7 @@ fn run_to(tid: Tid, until: Until, wanted: Status) -> Result<()> {
         signal = match ptrace::wait(tid) {
             status if status == wanted => return Ok(()),
             // SIGSTOP is a late nudge from the watchdog.
-            Status::Trap | Status::Paused | Status::Signal(libc::SIGSTOP) => 0,
+            Status::Trap | Status::Cloned | Status::Paused | Status::Signal(libc::SIGSTOP) => 0,
             Status::Signal(signal) => signal,
             _ => return Err(Error::Gone),
         };

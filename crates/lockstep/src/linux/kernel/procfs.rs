@@ -19,6 +19,7 @@ use super::{Error, Result, Tid, errno_of};
 #[derive(Debug)]
 pub(crate) struct Mapping {
     pub(crate) range: Range<u64>,
+    pub(crate) is_readable: bool,
     pub(crate) is_executable: bool,
     pub(crate) is_writable: bool,
     pub(crate) is_shared: bool,
@@ -38,7 +39,7 @@ pub(crate) fn mappings(tid: Tid) -> Result<Vec<Mapping>> {
 
 impl Mapping {
     /// Parses a line such as `7f00000-7f01000 rw-s 00000000 00:01 1234   /dev/zero (deleted)`.
-    fn parse(line: &str) -> Option<Mapping> {
+    pub(crate) fn parse(line: &str) -> Option<Mapping> {
         let number = |text| u64::from_str_radix(text, 16).ok();
         let mut fields = line.splitn(6, ' ');
         let (start, end) = fields.next()?.split_once('-')?;
@@ -46,6 +47,7 @@ impl Mapping {
         let (major, minor) = fields.next()?.split_once(':')?;
         Some(Mapping {
             range: number(start)?..number(end)?,
+            is_readable: access.contains('r'),
             is_executable: access.contains('x'),
             is_writable: access.contains('w'),
             is_shared: access.ends_with('s'),
@@ -102,12 +104,27 @@ pub(crate) fn field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     text.lines().find_map(|line| Some(line.strip_prefix(name)?.strip_prefix(':')?.trim()))
 }
 
+/// The flags of an open file, and `O_CLOEXEC`, in the description of a descriptor.
+pub(crate) fn open_flags(text: &str) -> i32 {
+    field(text, "flags").and_then(|flags| i32::from_str_radix(flags, 8).ok()).unwrap_or(0)
+}
+
+/// The process behind a pidfd.
+pub(crate) fn process_of(pidfd: &OwnedFd) -> Option<Tid> {
+    field(&describe(pidfd), "Pid")?.parse().ok()
+}
+
+/// The number of bytes in a line `name: 12 kB`.
+pub(crate) fn size_field(text: &str, name: &str) -> Option<usize> {
+    Some(field(text, name)?.strip_suffix(" kB")?.parse::<usize>().ok()? << 10)
+}
+
 /// A set of signals in a line `name: value`.
 pub(crate) fn signal_field(text: &str, name: &str) -> Option<Signals> {
     Signals::from_str_radix(field(text, name)?, 16).ok()
 }
 
-fn status(process: Tid, thread: Tid) -> String {
+pub(crate) fn status(process: Tid, thread: Tid) -> String {
     let status = fs::read(format!("/proc/{process}/task/{thread}/status")).unwrap_or_default();
     String::from_utf8_lossy(&status).into_owned()
 }

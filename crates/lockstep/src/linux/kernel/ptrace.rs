@@ -108,9 +108,36 @@ pub(crate) fn deliver(tid: Tid, until: Until, signal: i32) -> Result<()> {
 
 /// Reads as much of a register set, such as `NT_PRSTATUS`, as fits.
 pub(super) fn read_registers(tid: Tid, set: usize, into: &mut [u64]) -> Result<()> {
+    read_register_words(tid, set, into).map(drop)
+}
+
+/// Returns the number of words that it has read.
+fn read_register_words(tid: Tid, set: usize, into: &mut [u64]) -> Result<usize> {
     let mut buffer = libc::iovec { iov_base: into.as_mut_ptr().cast(), iov_len: size_of_val(into) };
     // SAFETY: the kernel writes at most the slice, and the length in `buffer`.
-    unsafe { request(libc::PTRACE_GETREGSET, tid, set, &raw mut buffer) }
+    unsafe { request(libc::PTRACE_GETREGSET, tid, set, &raw mut buffer) }?;
+    Ok(buffer.iov_len / size_of::<u64>())
+}
+
+/// A whole register set of a stopped thread.
+#[derive(Debug)]
+pub(crate) struct RegisterSet {
+    set: usize,
+    words: Vec<u64>,
+}
+
+impl RegisterSet {
+    pub(crate) fn of(tid: Tid, set: usize) -> Result<RegisterSet> {
+        /// The largest set is that of the matrix registers of x86-64, with 11 KiB.
+        const MAX_WORDS: usize = 2048;
+        let mut words = [0; MAX_WORDS];
+        let count = read_register_words(tid, set, &mut words)?;
+        Ok(RegisterSet { set, words: words[..count].to_vec() })
+    }
+
+    pub(crate) fn store(&self, tid: Tid) -> Result<()> {
+        write_registers(tid, self.set, &self.words)
+    }
 }
 
 pub(super) fn write_registers(tid: Tid, set: usize, from: &[u64]) -> Result<()> {
@@ -152,21 +179,20 @@ pub(crate) fn block_signals(tid: Tid, set: Signals) -> Result<()> {
 
 /// The undelivered signals of a stopped thread, and those of its process, without a late nudge.
 pub(crate) fn pending_signals(tid: Tid) -> Result<[Signals; 2]> {
-    let queued = |is_of_process| queued_signals(tid, is_of_process, |info| !info.is_nudge());
-    Ok([queued(false)?, queued(true)?])
+    let pending = |is_of_process| -> Result<Signals> {
+        let queued = queued_signals(tid, is_of_process)?.into_iter();
+        Ok(queued.filter(|info| !info.is_nudge()).fold(0, |set, info| set | only(info.signal)))
+    };
+    Ok([pending(false)?, pending(true)?])
 }
 
 /// Whether a stopped thread has an undelivered nudge.
 pub(crate) fn has_pending_nudge(tid: Tid) -> Result<bool> {
-    Ok(queued_signals(tid, false, SignalInfo::is_nudge)? != 0)
+    Ok(queued_signals(tid, false)?.iter().any(SignalInfo::is_nudge))
 }
 
-/// The wanted signals in the queue of a stopped thread, or in that of its process.
-fn queued_signals(
-    tid: Tid,
-    is_of_process: bool,
-    is_wanted: fn(&SignalInfo) -> bool,
-) -> Result<Signals> {
+/// The queue of a stopped thread, or that of its process.
+pub(crate) fn queued_signals(tid: Tid, is_of_process: bool) -> Result<Vec<SignalInfo>> {
     /// `struct ptrace_peeksiginfo_args`.
     #[repr(C)]
     struct Window {
@@ -175,21 +201,19 @@ fn queued_signals(
         count: i32,
     }
     const COUNT: usize = 4;
-    let mut set = 0;
+    let mut queue = Vec::new();
     for offset in (0..).step_by(COUNT) {
         let window = Window { offset, is_of_process: is_of_process.into(), count: COUNT as i32 };
         let mut infos = [SignalInfo::default(); COUNT];
         let address = (&raw const window) as usize;
         // SAFETY: the kernel reads the window, and writes at most `count` structures.
         unsafe { request(libc::PTRACE_PEEKSIGINFO, tid, address, &raw mut infos) }?;
-        for info in infos.iter().filter(|info| info.signal != 0 && is_wanted(info)) {
-            set |= only(info.signal);
-        }
+        queue.extend(infos.into_iter().filter(|info| info.signal != 0));
         if infos[COUNT - 1].signal == 0 {
             break;
         }
     }
-    Ok(set)
+    Ok(queue)
 }
 
 /// `siginfo_t`, with the fields of signals from processes, children and timers.
@@ -245,6 +269,25 @@ impl SignalInfo {
         let (signal, source) =
             (pair(self.signal, self.error), pair(self.source, self.user_or_overrun));
         [signal, pair(self.code, 0), source, self.value, self.times[0], self.times[1]]
+    }
+
+    pub(crate) fn to_bytes(self) -> Vec<u8> {
+        self.to_words().into_iter().chain(self.rest).flat_map(u64::to_ne_bytes).collect()
+    }
+
+    /// Makes it report the end of a child with this status of `waitpid`.
+    pub(crate) fn set_end(&mut self, raw_status: i32) {
+        let (code, status) = match libc::WIFEXITED(raw_status) {
+            true => (libc::CLD_EXITED, libc::WEXITSTATUS(raw_status)),
+            false if libc::WCOREDUMP(raw_status) => (libc::CLD_DUMPED, libc::WTERMSIG(raw_status)),
+            false => (libc::CLD_KILLED, libc::WTERMSIG(raw_status)),
+        };
+        (self.code, self.value) = (code, status as u64);
+    }
+
+    /// Whether it reports the end of a child.
+    pub(crate) fn is_about_end(&self) -> bool {
+        self.signal == libc::SIGCHLD && (libc::CLD_EXITED..=libc::CLD_DUMPED).contains(&self.code)
     }
 
     /// Whether it reports that a child has changed its state.
@@ -333,4 +376,10 @@ fn decode(raw_status: i32) -> Status {
         _ if signal == libc::SIGTRAP | 0x80 => Status::CallBoundary,
         _ => Status::Signal(signal),
     }
+}
+
+/// Kills a process that has one thread, and waits for its end.
+pub(crate) fn end(tid: Tid) {
+    super::sys::kill(tid, libc::SIGKILL);
+    wait_for_end(tid);
 }

@@ -15,7 +15,12 @@ use rustix::net::{
 };
 
 use super::{Tid, sys};
+use std::io::IoSlice;
+use std::os::fd::BorrowedFd;
+use rustix::net::{SendAncillaryBuffer, SendAncillaryMessage};
 
+/// Linux's limit on the descriptors of one message.
+pub(crate) const MAX_DESCRIPTORS: usize = 253;
 const FLAGS: SocketFlags = SocketFlags::NONBLOCK.union(SocketFlags::CLOEXEC);
 
 fn errno(error: rustix::io::Errno) -> Errno {
@@ -71,16 +76,25 @@ pub(crate) fn receive(socket: &OwnedFd, into: &mut [u8], flags: i32) -> nix::Res
     net::recv(socket, into, flags).map(|(count, _)| count).map_err(errno)
 }
 
-/// Takes a message with one descriptor from a socket.
-pub(crate) fn receive_descriptor(socket: impl AsFd) -> nix::Result<OwnedFd> {
-    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
+/// Takes a message from a socket, and returns its descriptors.
+pub(crate) fn receive_descriptors(socket: impl AsFd) -> nix::Result<Vec<OwnedFd>> {
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(MAX_DESCRIPTORS))];
     let mut control = RecvAncillaryBuffer::new(&mut space);
     let flags = RecvFlags::DONTWAIT | RecvFlags::CMSG_CLOEXEC;
     net::recvmsg(socket, &mut [IoSliceMut::new(&mut [0])], &mut control, flags).map_err(errno)?;
     match control.drain().next() {
-        Some(RecvAncillaryMessage::ScmRights(mut files)) => files.next().ok_or(Errno::EMFILE),
+        Some(RecvAncillaryMessage::ScmRights(files)) => Ok(files.collect()),
         _ => Err(Errno::EMFILE),
     }
+}
+
+/// Sends a message of one byte with these descriptors.
+pub(crate) fn send_descriptors(socket: &OwnedFd, files: &[BorrowedFd<'_>]) -> nix::Result<()> {
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(MAX_DESCRIPTORS))];
+    let mut control = SendAncillaryBuffer::new(&mut space);
+    control.push(SendAncillaryMessage::ScmRights(files)).then_some(()).ok_or(Errno::EINVAL)?;
+    let flags = SendFlags::DONTWAIT | SendFlags::NOSIGNAL;
+    net::sendmsg(socket, &[IoSlice::new(&[0])], &mut control, flags).map(drop).map_err(errno)
 }
 
 /// `how` is `SHUT_RD`, `SHUT_WR` or `SHUT_RDWR`.
@@ -92,6 +106,14 @@ pub(crate) fn shut_down(socket: &OwnedFd, how: i32) {
     };
     // It can't fail for a Unix socket.
     let _result = net::shutdown(socket, how);
+}
+
+/// Whether a socket can receive no more, whether it can't send either, and whether it has an error.
+pub(crate) fn conditions(socket: &OwnedFd) -> nix::Result<[bool; 3]> {
+    use rustix::event::{PollFd, PollFlags, poll};
+    let mut polled = [PollFd::new(socket, PollFlags::RDHUP)];
+    poll(&mut polled, Some(&Timespec::default())).map_err(errno)?;
+    Ok([PollFlags::RDHUP, PollFlags::HUP, PollFlags::ERR].map(|it| polled[0].revents().contains(it)))
 }
 
 /// Clears a socket's pending error. Returns whether it had one.

@@ -15,6 +15,7 @@ pub(crate) use shared_page::{PAGE_WORDS, SharedPage};
 
 use super::{Error, Result, Tid};
 use crate::fork_lock::await_forks;
+use std::os::fd::FromRawFd;
 
 /// A descriptor for a process, which keeps referring to it even if its id is reused.
 pub(crate) fn open_pidfd(process: Tid) -> io::Result<OwnedFd> {
@@ -45,6 +46,16 @@ pub(crate) fn reap(pidfd: &OwnedFd) -> bool {
 /// The number of unread bytes in a socket, or in a pipe from either end.
 pub(crate) fn unread_bytes(file: &OwnedFd) -> usize {
     rustix::io::ioctl_fionread(file).map_or(0, |count| count as usize)
+}
+
+/// Creates a signalfd. It reads the signals of whichever process uses it.
+pub(crate) fn signal_file(signals: u64) -> nix::Result<OwnedFd> {
+    let (set, size) = (&raw const signals, size_of_val(&signals));
+    // SAFETY: the kernel reads a set of the given size, and returns a new descriptor.
+    unsafe {
+        let descriptor = libc::syscall(libc::SYS_signalfd4, -1, set, size, libc::SFD_CLOEXEC);
+        Errno::result(descriptor).map(|descriptor| OwnedFd::from_raw_fd(descriptor as i32))
+    }
 }
 
 /// Sends a signal to a process. It is not an error if the process is gone.

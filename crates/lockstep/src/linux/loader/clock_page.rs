@@ -31,6 +31,12 @@ use crate::linux::kernel::memory::Memory;
 use crate::linux::kernel::sys::{PAGE_WORDS, SharedPage};
 use crate::linux::kernel::{Id, Result, Tid, optional};
 use crate::linux::models::spin::{CallSite, SpinDetector, SpinLimits};
+use std::rc::Rc;
+use crate::linux::kernel::copying::copy_rules;
+use crate::linux::kernel::copying::Refusal;
+use crate::linux::kernel::copying::Saved;
+use crate::linux::kernel::copying::Saver;
+use crate::linux::kernel::copying::constant;
 
 /// How many clock reads the page can record.
 const MAX_READS: u64 = ((PAGE_WORDS - CALL_SITES) / 2) as u64;
@@ -38,7 +44,8 @@ const NS_PER_S: u64 = 1_000_000_000;
 
 #[derive(Debug)]
 pub(crate) struct ClockPage {
-    page: SharedPage,
+    /// Copies inherit the mapping, so they share it with their template. Only one of them exists.
+    page: Rc<SharedPage>,
     /// The thread that had the last turn.
     pub(crate) reader: Id,
     /// How many clock reads it was granted, beyond those already counted.
@@ -47,9 +54,21 @@ pub(crate) struct ClockPage {
     granted_polls: u64,
 }
 
+copy_rules!(ClockPage {
+    page: custom(save_words),
+    reader: same,
+    granted: same,
+    granted_polls: same,
+});
+
 impl ClockPage {
     pub(crate) fn new() -> io::Result<ClockPage> {
-        Ok(ClockPage { page: SharedPage::new()?, reader: 0, granted: 0, granted_polls: 0 })
+        Ok(ClockPage { page: Rc::new(SharedPage::new()?), reader: 0, granted: 0, granted_polls: 0 })
+    }
+
+    /// The id of its segment.
+    pub(crate) fn id(&self) -> i32 {
+        self.page.id()
     }
 
     /// Sets the clocks. `ns_of` returns the reading of the clock with a given number, if it exists.
@@ -104,4 +123,16 @@ impl ClockPage {
             Ok(is_mapped)
         })
     }
+}
+
+#[expect(clippy::unnecessary_wraps, reason = "all rules have one signature")]
+fn save_words(
+    page: &Rc<SharedPage>,
+    _: &mut Saver,
+) -> std::result::Result<Saved<Rc<SharedPage>>, Refusal> {
+    let (page, words) = (Rc::clone(page), page.each_ref().map(|word| word.load(Relaxed)));
+    Ok(constant(move || {
+        page.iter().zip(words).for_each(|(word, value)| word.store(value, Relaxed));
+        Rc::clone(&page)
+    }))
 }

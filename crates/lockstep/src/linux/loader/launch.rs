@@ -142,8 +142,7 @@ pub(crate) fn launch(program: &Program, filter: BpfProgram) -> Result<Launched, 
     match start_attached(tid, &mut ours, &file) {
         Ok((pidfd, is_open)) => Ok(Launched { tid, pidfd, is_open, stdin, stdout, stderr }),
         Err(error) => {
-            sys::kill(tid, libc::SIGKILL);
-            ptrace::wait_for_end(tid);
+            ptrace::end(tid);
             Err(error)
         }
     }

@@ -12,6 +12,7 @@ use super::futexes::AddressSpace;
 use crate::linux::kernel::Result;
 use crate::linux::kernel::arch::page_bytes;
 use crate::linux::kernel::memory::Memory;
+use crate::linux::kernel::copying::copy_rules;
 
 /// The size of `struct aio_ring` and of `struct io_event`.
 const HEADER_BYTES: u64 = 32;
@@ -21,7 +22,7 @@ const HEAD_AT: u64 = 8;
 const TAIL_AT: u64 = 12;
 const MAGIC: u32 = 0xa10a_10a1;
 
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Contexts {
     contexts: BTreeMap<ContextId, Context>,
     created: u64,
@@ -30,7 +31,7 @@ pub(crate) struct Contexts {
 /// The address space and the address of a ring.
 pub(crate) type ContextId = (AddressSpace, u64);
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Context {
     /// Distinguishes it from an earlier context at the same address.
     number: u64,
@@ -51,6 +52,13 @@ pub(crate) struct Completion {
     /// The eventfd that counts the completion.
     counter: Option<OwnedFd>,
 }
+
+copy_rules!(Completion {
+    context: same,
+    context_number: same,
+    data: same,
+    counter: nested,
+});
 
 /// The size of a ring for this many requests. Linux doubles their number too.
 pub(crate) fn ring_bytes(requests: u64) -> u64 {

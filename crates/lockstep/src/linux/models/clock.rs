@@ -7,6 +7,9 @@ use std::sync::atomic::AtomicU64;
 
 use nix::errno::Errno;
 use nix::libc;
+use crate::linux::kernel::copying::copy_rules;
+use crate::linux::kernel::copying::constant;
+use std::sync::atomic::Ordering::Relaxed;
 
 /// The value of the monotonic clocks at virtual time 0. Some runtimes treat 0 as "not set".
 const MONOTONIC_AT_START_NS: u64 = 1_000_000_000_000;
@@ -32,6 +35,18 @@ pub(crate) struct Clock {
     /// How far the program itself has set it ahead.
     pub(crate) own_offset_ns: i64,
 }
+
+copy_rules!(Clock {
+    drift_ns: same,
+    ticks: custom(|ticks, _| {
+        let ticks = ticks.load(Relaxed);
+        Ok(constant(move || AtomicU64::new(ticks)))
+    }),
+    now_ns: same,
+    unix_start_ns: same,
+    fault_offset_ns: same,
+    own_offset_ns: same,
+});
 
 /// When a wait ends or a timer fires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -9,7 +9,7 @@ use super::rng::{Rng, Stream};
 
 const LONGEST_STEP: usize = 64;
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Counter {
     steps: Rng,
     last_value: u64,

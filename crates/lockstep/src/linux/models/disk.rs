@@ -29,6 +29,8 @@ use self::survey::Survey;
 use super::handle::{FileKey, Handle, if_found, key_of};
 use super::rng::Rng;
 use crate::losses::Loss;
+use crate::linux::kernel::copying::copy_rules;
+use crate::linux::kernel::copying::Restorer;
 
 /// Linux's defaults for `vm.dirty_writeback_centisecs` and `vm.dirty_expire_centisecs`.
 const WRITE_BACK_INTERVAL_NS: u64 = 5_000_000_000;
@@ -67,6 +69,18 @@ pub(crate) struct Disk {
     has_overflowed: bool,
 }
 
+copy_rules!(Disk {
+    roots: same,
+    scratch: same,
+    files: nested_by_key,
+    journal: nested,
+    edited: optional_key,
+    sequence: same,
+    now_ns: same,
+    listed_maps: same,
+    has_overflowed: same,
+});
+
 #[derive(Debug)]
 struct DirtyFile {
     content: Content,
@@ -74,8 +88,13 @@ struct DirtyFile {
     since: (u64, u64),
 }
 
+copy_rules!(DirtyFile {
+    content: nested,
+    since: same,
+});
+
 /// What a sync covers.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) enum Scope {
     /// Ranges of files or directories, with their names and attributes. Each has a path that leads
     /// to it when the sync begins.
@@ -93,6 +112,16 @@ pub(crate) struct Flush {
     /// The directories that lead to its files.
     ancestors: Vec<FileKey>,
 }
+
+copy_rules!(Flush {
+    sequence: same,
+    scope: translated(|old, restorer| match old {
+        Scope::Ranges(ranges) => Ok(Scope::Ranges(with_new_keys(ranges, restorer))),
+        Scope::All => Ok(Scope::All),
+    }),
+    ranges: translated(|old, restorer| Ok(with_new_keys(old, restorer))),
+    ancestors: keys,
+});
 
 impl Disk {
     /// Treats all existing files as durable. `scratch` is created, or emptied if it exists. It must
@@ -339,6 +368,13 @@ impl Disk {
         }
         Ok(())
     }
+}
+
+fn with_new_keys<T: Clone>(
+    ranges: &[(FileKey, Range<u64>, T)],
+    restorer: &mut Restorer,
+) -> Vec<(FileKey, Range<u64>, T)> {
+    ranges.iter().cloned().map(|(key, range, rest)| (restorer.key(key), range, rest)).collect()
 }
 
 #[cfg(test)]

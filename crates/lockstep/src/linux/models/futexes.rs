@@ -6,6 +6,12 @@ use nix::errno::Errno;
 
 use crate::linux::kernel::memory::SMALLEST_PAGE_BYTES;
 use crate::linux::kernel::{Id, Tid, procfs};
+use crate::linux::kernel::copying::copy_rules;
+use crate::linux::kernel::copying::Copyable;
+use crate::linux::kernel::copying::Refusal;
+use crate::linux::kernel::copying::Saved;
+use crate::linux::kernel::copying::Saver;
+use crate::linux::kernel::copying::wrapped;
 
 /// Identifies an address space. Threads share one, and so do processes after `vfork`.
 pub(crate) type AddressSpace = u32;
@@ -17,12 +23,24 @@ pub(crate) const ANY: u32 = u32::MAX;
 #[derive(Debug, Default)]
 pub(crate) struct Futexes(Vec<Waiter>);
 
+impl Copyable for Futexes {
+    fn save(&self, saver: &mut Saver) -> Result<Saved<Self>, Refusal> {
+        Ok(wrapped(self.0.save(saver)?, Futexes))
+    }
+}
+
 #[derive(Debug)]
 struct Waiter {
     thread: Id,
     word: Word,
     mask: u32,
 }
+
+copy_rules!(Waiter {
+    thread: same,
+    word: nested,
+    mask: same,
+});
 
 /// A futex word. As in the kernel, a shared one is identified by the file and the position behind
 /// its address, so processes may map it anywhere.
@@ -35,6 +53,13 @@ pub(crate) struct Word {
     /// The lookup is slow, so it is made only on demand.
     location: OnceLock<Option<((u64, u64), u64)>>,
 }
+
+copy_rules!(Word {
+    space: same,
+    address: same,
+    mapped_by: translated(|old, restorer| old.map(|tid| restorer.tid(tid)).transpose()),
+    location: default,
+});
 
 impl Word {
     pub(crate) fn new(

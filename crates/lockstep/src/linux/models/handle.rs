@@ -12,6 +12,7 @@ use nix::errno::Errno;
 use nix::libc;
 use nix::unistd::{Whence, lseek};
 use rustix::fs::{Mode, OFlags, XattrFlags, getxattr, listxattr, removexattr, setxattr};
+use crate::linux::kernel::copying::copy_rules;
 
 /// Files are read in chunks of at most this size.
 const CHUNK_BYTES: u64 = 64 << 10;
@@ -26,19 +27,24 @@ pub(crate) fn key_of(metadata: &Metadata) -> FileKey {
 }
 
 /// The extended attributes of a file, by name.
-pub(super) type Attributes = Vec<(CString, Vec<u8>)>;
+pub(crate) type Attributes = Vec<(CString, Vec<u8>)>;
 
 /// A file of any type. It stays readable after its last name is removed, and its inode number is
 /// not reused.
 #[derive(Debug)]
-pub(super) struct Handle {
+pub(crate) struct Handle {
     file: File,
     pub(super) key: FileKey,
 }
 
+copy_rules!(Handle {
+    file: nested,
+    key: key,
+});
+
 impl Handle {
     /// The entry at a path, even if it is a symbolic link.
-    pub(super) fn at(path: &Path) -> io::Result<Handle> {
+    pub(crate) fn at(path: &Path) -> io::Result<Handle> {
         Handle::new(path, OFlags::NOFOLLOW)
     }
 
@@ -78,7 +84,7 @@ impl Handle {
     }
 
     /// Only those of the `user` namespace, since the host manages the others.
-    pub(super) fn attributes(&self) -> io::Result<Attributes> {
+    pub(crate) fn attributes(&self) -> io::Result<Attributes> {
         let (link, mut buffer) = (self.link(), vec![0; MAX_ATTRIBUTE_BYTES]);
         let length = match listxattr(&link, &mut buffer[..]) {
             Err(rustix::io::Errno::NOTSUP) => 0,
@@ -93,7 +99,7 @@ impl Handle {
         names.into_iter().map(read).collect()
     }
 
-    pub(super) fn set_attributes(&self, attributes: &Attributes) -> io::Result<()> {
+    pub(crate) fn set_attributes(&self, attributes: &Attributes) -> io::Result<()> {
         with_write_access(&self.file, |link| {
             self.attributes()?.iter().try_for_each(|(name, _)| removexattr(link, name))?;
             for (name, value) in attributes {
@@ -104,7 +110,7 @@ impl Handle {
     }
 }
 
-pub(super) fn link_to(file: impl AsFd) -> PathBuf {
+pub(crate) fn link_to(file: impl AsFd) -> PathBuf {
     format!("/proc/self/fd/{}", file.as_fd().as_raw_fd()).into()
 }
 
@@ -127,7 +133,7 @@ pub(super) fn with_write_access<T>(
 /// The parts of a range in which one of the files has data, in chunks. Databases reserve much more
 /// space than they write, so holes are skipped. File systems allocate whole sectors, so only the
 /// ends of the range and of the files can be unaligned.
-pub(super) fn data_in(files: &[&File], range: &Range<u64>) -> io::Result<Vec<Range<u64>>> {
+pub(crate) fn data_in(files: &[&File], range: &Range<u64>) -> io::Result<Vec<Range<u64>>> {
     let (mut chunks, mut offset) = (Vec::new(), range.start);
     loop {
         let extents = files.iter().filter_map(|file| next_extent(file, offset).transpose());
@@ -156,7 +162,7 @@ fn next_extent(file: &File, offset: u64) -> io::Result<Option<Range<u64>>> {
 }
 
 /// Reads a range, with zeros beyond the end of the file.
-pub(super) fn read_padded(file: &File, range: &Range<u64>) -> io::Result<Vec<u8>> {
+pub(crate) fn read_padded(file: &File, range: &Range<u64>) -> io::Result<Vec<u8>> {
     let (mut bytes, mut filled) = (vec![0; (range.end - range.start) as usize], 0);
     while filled < bytes.len() {
         match file.read_at(&mut bytes[filled..], range.start + filled as u64)? {
@@ -176,7 +182,7 @@ pub(super) fn copy_data(from: &File, to: &File) -> io::Result<()> {
     to.set_len(length)
 }
 
-pub(super) fn if_found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+pub(crate) fn if_found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     match result {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         result => result.map(Some),

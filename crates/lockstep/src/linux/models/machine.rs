@@ -40,6 +40,7 @@ use crate::folders::{INODES, ROOT, TMP};
 use crate::machine::Machine;
 use crate::neighbors::Neighbors;
 use crate::program::Program;
+use crate::linux::kernel::copying::copy_rules;
 
 /// The real disk's free space is checked again after this many bytes have been written.
 const UNCHECKED_BYTES: u64 = 1 << 20;
@@ -51,6 +52,13 @@ struct Run {
     /// How often one of them has run or ended.
     activity: AtomicU64,
     authors: Arc<Authors>,
+}
+
+impl Run {
+    /// `None` if later runs are meant to see the files that the program changes.
+    fn of(program: &Program) -> Option<Arc<Run>> {
+        program.machine.as_ref()?.folders.neighbors.as_ref().map(Neighbors::state)
+    }
 }
 
 /// Dropping it removes the machine's scratch directory and System V objects.
@@ -86,6 +94,28 @@ pub(crate) struct PrivateMachine {
     /// The real path of the file that is never truncated.
     append_only: Option<PathBuf>,
 }
+
+copy_rules!(PrivateMachine {
+    paths: nested,
+    inodes: nested,
+    file_times: same,
+    outside: nested,
+    order: same,
+    objects: nested,
+    compilers: default,
+    socket_prefix: same,
+    has_one_user: same,
+    modifications: same,
+    changes_before_step: same,
+    may_have_own_descriptors: same,
+    room_bytes: default,
+    scratch: same,
+    copies_all: same,
+    volumes: empty("it has volumes"),
+    seen_activity: default,
+    run: new(|restorer| Ok(Run::of(&restorer.program).unwrap_or_default())),
+    append_only: same,
+});
 
 impl PrivateMachine {
     /// Without a directory, a program runs in the caller's, whose files keep their real times.
@@ -149,7 +179,7 @@ impl PrivateMachine {
             provided.extend(users::files());
         }
         let covered = temporary.join("covered");
-        let run: Option<Arc<Run>> = machine.folders.neighbors.as_ref().map(Neighbors::state);
+        let run = Run::of(program);
         let authors = run.as_ref().map(|run| Arc::clone(&run.authors));
         let (run, table) = (run.unwrap_or_default(), temporary.join(INODES));
         let inodes = Inodes::new(own, table, program.unix_time_ns, &mut lock(&run.volumes));

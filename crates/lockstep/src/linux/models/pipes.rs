@@ -8,6 +8,8 @@ use std::os::fd::OwnedFd;
 
 use nix::fcntl::{FcntlArg, fcntl};
 use nix::sys::stat::fstat;
+use crate::linux::kernel::copying::copy_rules;
+use crate::linux::kernel::copying::Numbered;
 
 /// The capacity of a new pipe with pages of 4 KiB, and the default of `fs.pipe-max-size`.
 const DEFAULT_BYTES: i32 = 64 << 10;
@@ -15,17 +17,25 @@ const MAX_BYTES: i32 = 1 << 20;
 
 /// The capacities that the program has asked for, by inode.
 #[derive(Debug, Default)]
-pub(crate) struct Pipes(BTreeMap<u64, i32>);
+pub(crate) struct Pipes {
+    requests: BTreeMap<u64, i32>,
+}
+
+copy_rules!(Pipes {
+    requests: translated(|old, restorer| {
+        Ok(old.iter().map(|(&it, &bytes)| (restorer.number(Numbered::Pipe, it), bytes)).collect())
+    }),
+});
 
 impl Pipes {
     pub(crate) fn observe_request(&mut self, inode: u64, bytes: i32) {
         if bytes <= MAX_BYTES {
-            self.0.insert(inode, bytes);
+            self.requests.insert(inode, bytes);
         }
     }
 
     pub(crate) fn is_small(&self, pipe: &OwnedFd) -> bool {
-        let requested = fstat(pipe).ok().and_then(|status| self.0.get(&status.st_ino).copied());
+        let requested = fstat(pipe).ok().and_then(|status| self.requests.get(&status.st_ino).copied());
         fcntl(pipe, FcntlArg::F_GETPIPE_SZ).is_ok_and(|it| it < requested.unwrap_or(DEFAULT_BYTES))
     }
 }

@@ -8,6 +8,12 @@ use chacha20::rand_core::{Rng as _, SeedableRng};
 #[derive(Debug)]
 pub(crate) struct Rng(ChaCha8Rng);
 
+impl Clone for Rng {
+    fn clone(&self) -> Rng {
+        Rng(ChaCha8Rng::deserialize_state(&self.0.serialize_state()))
+    }
+}
+
 /// The purpose of a stream.
 #[derive(Debug, Clone, Copy)]
 #[repr(u64)]

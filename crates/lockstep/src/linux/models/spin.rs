@@ -61,7 +61,7 @@ const FIRST_WORK_PAUSE: u32 = 7;
 pub(crate) type CallSite = (u64, u64);
 
 /// Tracks a thread's clock reads since it last waited.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct SpinDetector {
     /// The most recent distinct call sites, latest first.
     call_sites: Vec<CallSite>,
@@ -141,7 +141,7 @@ impl SpinDetector {
 
 /// The work of all threads of a program since it last rested. Threads that keep waking each other,
 /// or that keep making calls, would otherwise hold the clock still.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Workload {
     work: u32,
     pauses: u32,
@@ -166,7 +166,7 @@ impl Workload {
 /// Each takes some time, because many programs loop until the clock is past their deadline, which
 /// in real time happens at once. Other programs keep polling until a reply arrives, so the waits
 /// grow with the age of the loop.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Overtime {
     start_ns: u64,
     end_ns: u64,

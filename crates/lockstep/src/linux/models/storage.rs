@@ -20,6 +20,13 @@ use crate::linux::kernel::call::failure;
 use crate::losses::Loss;
 use crate::machine::SyncMode;
 use crate::program::Program;
+use crate::linux::kernel::copying::copy_rules;
+use crate::linux::kernel::copying::Copyable;
+use crate::linux::kernel::copying::Refusal;
+use crate::linux::kernel::copying::Saved;
+use crate::linux::kernel::copying::Saver;
+use crate::linux::kernel::copying::constant;
+use crate::linux::kernel::copying::wrapped;
 
 #[derive(Debug)]
 pub(crate) struct Storage {
@@ -30,6 +37,8 @@ pub(crate) struct Storage {
     pub(crate) has_synchronous_files: bool,
     /// Whether it has a shared mapping of a file that it could make writable later.
     pub(crate) has_protected_mappings: bool,
+    /// The files that it has mapped shared. A store there may leave their real times unchanged.
+    pub(crate) mapped_files: BTreeSet<FileKey>,
     pub(crate) aio: Contexts,
     pub(crate) data_files: DataFiles,
     /// The durable state of the files, if the caller asked to track it and that has not failed.
@@ -48,6 +57,25 @@ pub(crate) struct Storage {
     seed: u64,
     rng: Rng,
 }
+
+copy_rules!(Storage {
+    mode: same,
+    has_synced: same,
+    has_synchronous_files: same,
+    has_protected_mappings: same,
+    mapped_files: keys,
+    aio: same,
+    data_files: nested,
+    disk: nested,
+    last_machine: empty("it has ended"),
+    losses: same,
+    directory: same,
+    error: same,
+    pending: nested,
+    latency: same,
+    seed: same,
+    rng: same,
+});
 
 #[derive(Debug, Default)]
 pub(crate) struct DataFiles {
@@ -69,11 +97,30 @@ pub(crate) struct DataFiles {
     pub(crate) failed_writes: u64,
 }
 
+copy_rules!(DataFiles {
+    read: by_key,
+    started_ns: same,
+    awaiting_read: keys,
+    read_attempts: same,
+    failing_write: same,
+    fails_change: same,
+    failed_writes: same,
+});
+
 /// Where the result of a sync goes.
 #[derive(Debug)]
 pub(crate) enum Waiter {
     Thread(Id),
     Aio(Completion),
+}
+
+impl Copyable for Waiter {
+    fn save(&self, saver: &mut Saver) -> Result<Saved<Self>, Refusal> {
+        Ok(match self {
+            &Waiter::Thread(id) => constant(move || Waiter::Thread(id)),
+            Waiter::Aio(completion) => wrapped(completion.save(saver)?, Waiter::Aio),
+        })
+    }
 }
 
 #[derive(Debug)]
@@ -85,6 +132,13 @@ struct PendingSync {
     flush: Option<Flush>,
     end_ns: u64,
 }
+
+copy_rules!(PendingSync {
+    waiter: nested,
+    result: same,
+    flush: nested,
+    end_ns: same,
+});
 
 impl Storage {
     /// The directories of the program's machine must exist.
@@ -98,6 +152,7 @@ impl Storage {
             has_synced: false,
             has_synchronous_files: false,
             has_protected_mappings: false,
+            mapped_files: BTreeSet::new(),
             aio: Contexts::default(),
             data_files: DataFiles::default(),
             disk: scratch.map(|scratch| Disk::new(&directories, scratch)).transpose()?,

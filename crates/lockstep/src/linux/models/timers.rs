@@ -12,10 +12,23 @@ use nix::{libc, unistd};
 use super::clock::Deadline;
 use crate::linux::kernel::poll::has_event;
 use crate::linux::kernel::{Id, procfs};
+use crate::linux::kernel::copying::Copyable;
+use crate::linux::kernel::copying::Refusal;
+use crate::linux::kernel::copying::Saved;
+use crate::linux::kernel::copying::Saver;
+use crate::linux::kernel::copying::wrapped;
+use crate::linux::kernel::copying::copy_rules;
+use crate::linux::kernel::copying::Numbered;
 
 /// In the order in which they were created.
 #[derive(Debug, Default)]
 pub(crate) struct Timers(Vec<Timer>);
+
+impl Copyable for Timers {
+    fn save(&self, saver: &mut Saver) -> Result<Saved<Self>, Refusal> {
+        Ok(wrapped(self.0.save(saver)?, Timers))
+    }
+}
 
 /// Identifies a timer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -70,6 +83,22 @@ pub(crate) struct Timer {
     /// Whether it was set with `TFD_TIMER_CANCEL_ON_SET`.
     pub(crate) is_canceled_by_jump: bool,
 }
+
+copy_rules!(Timer {
+    key: translated(|old, restorer| match *old {
+        Key::File { id } => Ok(Key::File { id: restorer.number(Numbered::EventFile, id) }),
+        Key::Alarm { .. } | Key::Posix { .. } => Ok(*old),
+    }),
+    clock: same,
+    notification: same,
+    next: same,
+    backdated_ns: same,
+    interval_ns: same,
+    file: nested,
+    missed: same,
+    overrun: same,
+    is_canceled_by_jump: same,
+});
 
 /// The time until a timer fires, and its interval.
 #[derive(Debug, Clone, Copy, Default)]

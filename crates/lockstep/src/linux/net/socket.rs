@@ -11,6 +11,15 @@ pub(crate) use super::wire::Inode;
 use super::wire::{FAR_BUFFER_BYTES, Wire};
 use crate::linux::kernel::Id;
 use crate::net::{ConnectionId, KeepAlive, Tuning, WINDOW_BYTES};
+use crate::linux::kernel::copying::copy_rules;
+use crate::linux::kernel::copying::Copyable;
+use crate::linux::kernel::copying::Numbered;
+use crate::linux::kernel::copying::Refusal;
+use crate::linux::kernel::copying::Saved;
+use crate::linux::kernel::copying::Saver;
+use crate::linux::kernel::copying::constant;
+use crate::linux::kernel::copying::wrapped;
+use crate::linux::kernel::copying::rules;
 
 #[derive(Debug)]
 pub(crate) struct Socket {
@@ -23,6 +32,15 @@ pub(crate) struct Socket {
     pub(crate) options: Options,
     pub(crate) state: State,
 }
+
+copy_rules!(Socket {
+    number: same,
+    creator: same,
+    family: same,
+    local: same,
+    options: same,
+    state: nested,
+});
 
 #[derive(Debug)]
 pub(crate) enum State {
@@ -54,6 +72,30 @@ pub(crate) enum State {
     Udp,
     /// A socket that queries the network interfaces.
     Netlink { port: u32, replies: VecDeque<Vec<u8>> },
+}
+
+impl Copyable for State {
+    fn save(&self, saver: &mut Saver) -> Result<Saved<Self>, Refusal> {
+        Ok(match *self {
+            State::Unconnected => constant(|| State::Unconnected),
+            State::Rejected { ref wire, error } => {
+                wrapped(wire.save(saver)?, move |wire| State::Rejected { wire, error })
+            }
+            State::Listening { ref backlog, capacity } => {
+                let backlog = rules::same(backlog, saver)?;
+                wrapped(backlog, move |backlog| State::Listening { backlog, capacity })
+            }
+            State::Connected(id) => constant(move || State::Connected(id)),
+            State::Failed { error, is_connect_reported } => {
+                constant(move || State::Failed { error, is_connect_reported })
+            }
+            State::Udp => constant(|| State::Udp),
+            State::Netlink { port, ref replies } => {
+                let replies = rules::same(replies, saver)?;
+                wrapped(replies, move |replies| State::Netlink { port, replies })
+            }
+        })
+    }
 }
 
 impl Socket {
@@ -118,6 +160,30 @@ pub(super) struct Connection {
     /// Increases whenever its socket may have become ready.
     pub(super) version: u64,
 }
+
+copy_rules!(Connection {
+    wire: nested,
+    socket: translated(|old, restorer| Ok(old.map(|it| restorer.number(Numbered::Socket, it)))),
+    local: same,
+    remote: same,
+    route: same,
+    is_initiator: same,
+    is_exposable: same,
+    // A deferred connection has the inode of a listener here, but is never copied.
+    phase: same,
+    is_reported: same,
+    unacknowledged_bytes: same,
+    window_bytes: same,
+    inbound: same,
+    extension_bytes: same,
+    extended_bytes: same,
+    input: same,
+    has_sent_shutdown: same,
+    keep_alive: same,
+    tuning: same,
+    is_inspected: same,
+    version: same,
+});
 
 impl Connection {
     pub(super) fn new(

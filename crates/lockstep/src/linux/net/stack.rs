@@ -7,8 +7,10 @@
 //! - `exposure`: which connections within the machine the caller sees;
 //! - `settings`, `timers`: the effects of options on a connection;
 //! - `datagrams`: UDP;
+//! - `copies`: the sockets of a copy of the program;
 //! - `name_server`: connections to the name server.
 
+mod copies;
 mod datagrams;
 mod exposure;
 mod handshake;
@@ -39,6 +41,7 @@ use crate::net::{
     Arrival, ConnectionError, ConnectionId, Datagram, Network, ServedPorts, SocketEvent,
 };
 use crate::outcome::Notice;
+use crate::linux::kernel::copying::copy_rules;
 
 /// The number of sockets at which the closed ones are first removed.
 const MIN_SWEEP_SOCKETS: usize = 256;
@@ -92,6 +95,36 @@ pub(crate) struct Stack {
     /// Its misses, until the caller takes them.
     pub(crate) misses: Vec<Miss>,
 }
+
+copy_rules!(Stack {
+    network: same,
+    wiring: new(|_| Ok(Wiring::new()?)),
+    sockets: by_socket,
+    sweep_at_sockets: same,
+    connections: nested,
+    congested: same,
+    unadmitted: same,
+    exposes_loopback: same,
+    loopback_pairs: same,
+    udp: by_socket,
+    served_ports: same,
+    forwarded: same,
+    queries: same,
+    timers: same,
+    next_socket: same,
+    next_connection: same,
+    next_port: same,
+    events: same,
+    outgoing: same,
+    outgoing_bytes: same,
+    looped: same,
+    has_news: same,
+    unanswered: same,
+    has_answered: same,
+    is_exhausted: same,
+    notices: same,
+    misses: same,
+});
 
 impl Stack {
     pub(crate) fn new(
@@ -176,6 +209,12 @@ impl Stack {
     /// Whether the program has served a port, or has something to send.
     pub(crate) fn is_communicating(&self) -> bool {
         !self.served_ports.is_empty() || !self.events.is_empty() || !self.outgoing.is_empty()
+    }
+
+    /// Whether it has anything for the caller.
+    pub(crate) fn has_traffic(&self) -> bool {
+        let is_empty = self.events.is_empty() && self.outgoing.is_empty();
+        !(is_empty && self.loopback_pairs.is_empty() && self.misses.is_empty())
     }
 
     pub(crate) fn contains(&self, inode: Inode) -> bool {

@@ -20,6 +20,7 @@ use super::socket::Inode;
 use super::wire::{name, spare};
 use crate::linux::kernel::sockets;
 use crate::net::DatagramError;
+use crate::linux::kernel::copying::copy_rules;
 
 /// Linux's default size of a receive buffer.
 pub(crate) const BUFFER_BYTES: usize = 208 << 10;
@@ -56,21 +57,26 @@ pub(super) struct UdpSocket {
     is_refused: bool,
 }
 
+copy_rules!(UdpSocket {
+    // The stack connects it again, unless the program has closed it.
+    far: new(|_| Ok(sockets::datagram()?)),
+    near_name: default,
+    requested: same,
+    peer: same,
+    may_send: same,
+    unread: empty("it has not read a datagram"),
+    used_bytes: same,
+    overflow: same,
+    near_bytes: same,
+    has_queued_error: same,
+    is_refused: same,
+});
+
 impl UdpSocket {
     pub(super) fn new(near: &OwnedFd, inode: Inode, unbound: SocketAddr) -> nix::Result<UdpSocket> {
-        let far = spare(sockets::datagram()?)?;
-        let (near_name, far_name) = (name(inode), name(fstat(&far)?.st_ino));
-        sockets::bind(near, &near_name)?;
-        sockets::bind(&far, &far_name)?;
-        sockets::connect(near, &far_name)?;
-        sockets::connect(&far, &near_name)?;
-        // The kernel charges a datagram to its sender, at less than twice our amount. So only our
-        // own count decides what is dropped, which is the same on any machine.
-        sockets::set_send_buffer(&far, 2 * BUFFER_BYTES as i32);
-        sockets::send(near, &[0])?;
-        Ok(UdpSocket {
-            far,
-            near_name,
+        let mut socket = UdpSocket {
+            far: spare(sockets::datagram()?)?,
+            near_name: String::new(),
             requested: unbound,
             peer: None,
             may_send: true,
@@ -80,7 +86,22 @@ impl UdpSocket {
             near_bytes: 0,
             has_queued_error: false,
             is_refused: false,
-        })
+        };
+        socket.attach(near, inode).map(|()| socket)
+    }
+
+    /// Connects the far end to a new near end.
+    pub(super) fn attach(&mut self, near: &OwnedFd, inode: Inode) -> nix::Result<()> {
+        self.near_name = name(inode);
+        let far_name = name(fstat(&self.far)?.st_ino);
+        sockets::bind(near, &self.near_name)?;
+        sockets::bind(&self.far, &far_name)?;
+        sockets::connect(near, &far_name)?;
+        sockets::connect(&self.far, &self.near_name)?;
+        // The kernel charges a datagram to its sender, at less than twice our amount. So only our
+        // own count decides what is dropped, which is the same on any machine.
+        sockets::set_send_buffer(&self.far, 2 * BUFFER_BYTES as i32);
+        sockets::send(near, &[0]).map(drop)
     }
 
     /// Whether the program still has a descriptor for it.

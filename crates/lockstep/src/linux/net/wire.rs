@@ -21,6 +21,7 @@ pub(super) use crate::fork_lock::await_forks;
 use crate::linux::kernel::{Tid, sockets};
 use crate::linux::loader::forks::close_everywhere;
 use crate::net::ConnectionId;
+use crate::linux::kernel::copying::copy_rules;
 
 /// The inode of a socket, which `dup` and `fork` preserve. It differs from run to run, so nothing
 /// may depend on the order of inodes.
@@ -40,6 +41,11 @@ pub(crate) struct Wire {
     is_plugged: bool,
 }
 
+copy_rules!(Wire {
+    far: nested,
+    is_plugged: same,
+});
+
 impl Wire {
     fn new(far: OwnedFd) -> Wire {
         sockets::set_send_buffer(&far, FAR_BUFFER_BYTES as i32);
@@ -49,6 +55,11 @@ impl Wire {
     /// A wire that has yet to [`reach`](Self::reach) a listener.
     pub(super) fn unattached() -> nix::Result<Wire> {
         Ok(Wire::new(spare(sockets::stream()?)?))
+    }
+
+    /// The inode of the far end.
+    pub(super) fn inode(&self) -> nix::Result<Inode> {
+        Ok(fstat(&self.far)?.st_ino)
     }
 
     /// Connects to a listener of the program. The near end exists once the program accepts it.

@@ -9,6 +9,7 @@ use rustix::event::{Timespec, epoll};
 use super::thread::{State, Thread};
 use super::wait::Event;
 use crate::linux::kernel::{Id, sockets};
+use crate::linux::kernel::copying::{Copyable, Refusal, Saved, Saver, constant};
 
 #[derive(Debug, Default)]
 pub(crate) struct Agenda {
@@ -19,6 +20,20 @@ pub(crate) struct Agenda {
     /// The threads whose files are in `epoll` instead, with copies of their descriptors.
     registered: BTreeMap<Id, Vec<OwnedFd>>,
     epoll: Option<OwnedFd>,
+}
+
+/// A copy polls all its threads, until it registers them again.
+impl Copyable for Agenda {
+    fn save(&self, _: &mut Saver) -> Result<Saved<Self>, Refusal> {
+        let Agenda { deadlines, polled, registered, epoll: _ } = self;
+        let polled = BTreeSet::from_iter(polled.iter().chain(registered.keys()).copied());
+        let deadlines = deadlines.clone();
+        Ok(constant(move || Agenda {
+            deadlines: deadlines.clone(),
+            polled: polled.clone(),
+            ..Agenda::default()
+        }))
+    }
 }
 
 impl Agenda {

@@ -124,6 +124,11 @@ impl Budget {
         self.forgiven += real_time;
     }
 
+    /// An upper bound of the CPU time in the window, as of the last step.
+    pub(crate) fn bound(&self) -> Duration {
+        self.bound
+    }
+
     /// Makes the next step begin with a full budget.
     pub(crate) fn renew(&mut self) {
         self.window_start_ns = None;

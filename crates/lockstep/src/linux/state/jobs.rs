@@ -11,6 +11,7 @@ use super::tree::Tree;
 use super::wait::Event;
 use crate::linux::kernel::ptrace::{SignalInfo, only};
 use crate::linux::kernel::{Id, Tid, procfs, sys};
+use super::thread::TracedProcess;
 
 /// The children that a `wait4` or `waitid` asks about, by the kernel's ids.
 #[derive(Debug, Clone, Copy)]
@@ -82,7 +83,7 @@ pub(crate) fn take_change(
         let option = if child.job.is_stopped { libc::WUNTRACED } else { libc::WCONTINUED };
         child.job.unreported.is_some()
             && options & option != 0
-            && procfs::parent(child.tid) == Some(parent)
+            && child.parent() == Some(parent)
             && is_asked(child.tid)
     })?;
     let change = &mut child.job.unreported;
@@ -95,7 +96,7 @@ fn report(tree: &mut Tree, process: Id, code: i32, signal: i32) {
     let Some(child) = tree.tasks.processes.get_mut(&process) else { return };
     change.user_or_overrun = procfs::user(child.tid).unwrap_or(0) as i32;
     child.job.unreported = Some(change);
-    let parent = procfs::parent(child.tid);
+    let parent = child.parent();
     if let Some(parent) = tree.tasks.processes.values_mut().find(|it| Some(it.tid) == parent) {
         parent.job.signaled_change = Some(change);
         sys::kill(parent.tid, libc::SIGCHLD);
@@ -111,7 +112,7 @@ fn report(tree: &mut Tree, process: Id, code: i32, signal: i32) {
 fn is_orphaned(tree: &Tree, tid: Tid) -> bool {
     let session = |tid| getsid(Some(Pid::from_raw(tid))).ok();
     let members = tree.tasks.processes.values().filter(|it| group(it.tid) == group(tid));
-    !members.filter_map(|member| procfs::parent(member.tid)).any(|parent| {
+    !members.filter_map(TracedProcess::parent).any(|parent| {
         tree.tasks.running_id(parent).is_some()
             && group(parent) != group(tid)
             && session(parent) == session(tid)

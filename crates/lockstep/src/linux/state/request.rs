@@ -6,6 +6,7 @@ use super::wait::Wait;
 use crate::linux::kernel::call::Call;
 use crate::linux::kernel::{Id, Result};
 use crate::linux::models::clock::Deadline;
+use crate::linux::kernel::copying::copy_rules;
 
 /// A handler sees the same request again whenever the wait that it asked for may be over.
 #[derive(Debug)]
@@ -28,8 +29,20 @@ pub(crate) struct Request {
     pub(crate) memo: Memo,
 }
 
+copy_rules!(Request {
+    id: same,
+    call: nested,
+    is_ready: same,
+    is_signaled: same,
+    deadline: same,
+    transferred: same,
+    has_been_refused: same,
+    lock_holder: same,
+    memo: same,
+});
+
 /// What a handler has noted for the end of the call.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) enum Memo {
     #[default]
     None,
@@ -40,7 +53,7 @@ pub(crate) enum Memo {
 }
 
 /// The data for the last step of a call.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Finish {
     /// An address, an inode or flags.
     pub(crate) number: u64,

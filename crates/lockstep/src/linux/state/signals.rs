@@ -139,6 +139,9 @@ pub(crate) fn as_seen(tree: &mut Tree, id: Id, mut info: SignalInfo) -> SignalIn
     if info.is_about_child() {
         info.times = [0; 2];
     }
+    if let Some(raw_status) = tree.tasks.status_of(info.source).filter(|_| info.is_about_end()) {
+        info.set_end(raw_status);
+    }
     if info.code == libc::SI_TIMER
         && let Some(timer) = tree.timers.get(Key::Posix { process, number: info.source })
     {

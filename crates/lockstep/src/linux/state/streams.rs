@@ -13,6 +13,10 @@ use crate::linux::kernel::poll::poll_now;
 use crate::linux::kernel::sys;
 use crate::linux::loader::forks::close_everywhere;
 use crate::outcome::Output;
+use crate::linux::kernel::copying::copy_rules;
+use crate::linux::kernel::copying::Numbered;
+
+const BUFFER_BYTES: usize = 64 << 10;
 
 #[derive(Debug)]
 pub(crate) struct Streams {
@@ -43,6 +47,24 @@ pub(crate) struct Streams {
     output_limit: usize,
 }
 
+copy_rules!(Streams {
+    stdin: nested,
+    stdin_id: translated(|old, restorer| Ok((old.0, restorer.number(Numbered::Pipe, old.1)))),
+    input: same,
+    has_unread_input: same,
+    is_closing_input: same,
+    is_stdin_closed: same,
+    lost_input_bytes: same,
+    has_been_read: same,
+    stdout: nested,
+    is_stdout_closed: same,
+    printed_ns: same,
+    stderr: nested,
+    buffer: new(|_| Ok(vec![0; BUFFER_BYTES].into())),
+    output: same,
+    output_limit: same,
+});
+
 impl Streams {
     pub(crate) fn new(
         stdin: OwnedFd,
@@ -64,7 +86,7 @@ impl Streams {
             is_stdout_closed: false,
             printed_ns: None,
             stderr,
-            buffer: vec![0; 64 << 10].into(),
+            buffer: vec![0; BUFFER_BYTES].into(),
             output: Output::default(),
             output_limit,
         })

@@ -17,6 +17,9 @@ use crate::linux::kernel::{Error, Id, Result, Tid, errno_of, procfs, sys};
 use crate::linux::loader::inbox::Inbox;
 use crate::linux::models::futexes::AddressSpace;
 use crate::linux::models::rng::{Rng, Stream};
+use crate::linux::kernel::copying::copy_rules;
+use super::thread::StandIn;
+use crate::linux::kernel::ptrace;
 
 /// No kernel gives out ids this high (the limit is 2^22), so an id that the program sees cannot be
 /// mistaken for that of another process.
@@ -32,7 +35,9 @@ pub(crate) struct Tasks {
     pub(crate) agenda: Agenda,
     pub(crate) processes: BTreeMap<Id, TracedProcess>,
     /// The processes that have ended, and that their parents have not reaped yet.
-    ended: BTreeMap<Id, TracedProcess>,
+    pub(crate) ended: BTreeMap<Id, TracedProcess>,
+    /// How each process has ended, as `waitpid` reports it.
+    statuses: BTreeMap<Id, i32>,
     /// The kernel's ids of processes that have ended, newest last. A group or a session may still
     /// have such an id, and so may a signal that has not been delivered.
     former: Vec<(Id, Tid)>,
@@ -44,6 +49,21 @@ pub(crate) struct Tasks {
     inbox: OnceLock<Inbox>,
 }
 
+copy_rules!(Tasks {
+    threads: nested,
+    agenda: nested,
+    processes: nested,
+    ended: nested,
+    statuses: same,
+    // The template knows the groups and the sessions.
+    former: default,
+    root: same,
+    next_id: same,
+    next_space: same,
+    may_take_descriptors: same,
+    inbox: default,
+});
+
 impl Tasks {
     pub(crate) fn new(seed: u64, tid: Tid, pidfd: OwnedFd, may_take_descriptors: bool) -> Tasks {
         let root = FIRST_ID + Rng::new(seed, Stream::Ids).below(1_000_000) as Id;
@@ -52,6 +72,7 @@ impl Tasks {
             processes: BTreeMap::from([(root, TracedProcess::new(tid, pidfd, 0))]),
             agenda: Agenda::default(),
             ended: BTreeMap::new(),
+            statuses: BTreeMap::new(),
             former: Vec::new(),
             root,
             next_id: root,
@@ -131,12 +152,46 @@ impl Tasks {
     }
 
     /// Records that a process has ended. Its threads must have been removed.
-    pub(crate) fn end_process(&mut self, process: Id) {
-        if let Some(traced) = self.processes.remove(&process) {
-            self.former.retain(|&(_, tid)| tid != traced.tid);
-            self.former.push((process, traced.tid));
-            self.ended.insert(process, traced);
+    pub(crate) fn end_process(&mut self, process: Id, raw_status: i32) {
+        let Some(mut traced) = self.processes.remove(&process) else { return };
+        let own_tid = traced.tid;
+        if let Some(StandIn { tid, pidfd, .. }) = traced.stand_in.take() {
+            ptrace::end(tid);
+            self.remember(process, tid);
+            (traced.tid, traced.pidfd) = (tid, pidfd);
         }
+        self.remember(process, own_tid);
+        self.ended.insert(process, traced);
+        self.statuses.insert(process, raw_status);
+        for orphan in self.processes.values_mut() {
+            if let Some(stand_in) = orphan.stand_in.take_if(|it| it.parent == process) {
+                ptrace::end(stand_in.tid);
+                sys::kill(orphan.tid, stand_in.death_signal);
+            }
+        }
+    }
+
+    /// Records the kernel's id of something that has outlived its process.
+    pub(crate) fn remember(&mut self, id: Id, tid: Tid) {
+        self.former.retain(|&(_, known)| known != tid);
+        self.former.push((id, tid));
+    }
+
+    /// How a process has ended, as `waitpid` reports it.
+    pub(crate) fn status_of(&self, process: Id) -> Option<i32> {
+        self.statuses.get(&process).copied()
+    }
+
+    /// Like [`tid_of`](Self::tid_of), for a call that waits for children.
+    pub(crate) fn child_tid_of(&self, id: Id) -> Tid {
+        self.processes.get(&id).map_or_else(|| self.tid_of(id), TracedProcess::child_tid)
+    }
+
+    /// Like [`id_of`](Self::id_of), for the ids that the kernel reports about a running process. It
+    /// reports the supervisor as the parent of a copy.
+    pub(crate) fn relative_of(&self, id: Id, tid: i64) -> i64 {
+        let stand_in = self.process(id).stand_in.as_ref().filter(|_| tid == supervisor().into());
+        stand_in.map_or_else(|| self.id_of(tid), |stand_in| stand_in.parent.into())
     }
 
     /// Forgets the ended processes that have been reaped, and reaps the orphans among them, which
@@ -187,7 +242,8 @@ impl Tasks {
 
     /// Translates the id of a group or session, which outlives the process that it is named after.
     pub(crate) fn group_of(&self, id: Id) -> Tid {
-        let Some(&(_, tid)) = self.former.iter().rfind(|it| it.0 == id) else {
+        let former = self.former.iter().rfind(|it| it.0 == id && !self.processes.contains_key(&id));
+        let Some(&(_, tid)) = former else {
             return if id == PARENT_ID { NO_TID } else { self.tid_of(id.max(0)) };
         };
         // Once the group is empty, the kernel may give its id to another program.

@@ -14,6 +14,14 @@ use crate::linux::kernel::{Id, Tid};
 use crate::linux::models::futexes::AddressSpace;
 use crate::linux::models::known_loops::KnownLoop;
 use crate::linux::models::spin::{Overtime, SpinDetector};
+use crate::linux::kernel::copying::copy_rules;
+use crate::linux::kernel::copying::Copyable;
+use crate::linux::kernel::copying::Refusal;
+use crate::linux::kernel::copying::Saved;
+use crate::linux::kernel::copying::Saver;
+use crate::linux::kernel::copying::wrapped;
+use super::wait::BUSY;
+use crate::linux::kernel::{procfs, sys};
 
 /// The number of a thread's calls that are kept for reports.
 const LAST_CALLS: usize = 6;
@@ -54,8 +62,30 @@ pub(crate) struct Thread {
     pub(crate) affinity: Option<Vec<usize>>,
 }
 
+copy_rules!(Thread {
+    tid: tid,
+    process: same,
+    state: nested,
+    request: nested,
+    call_entry: same,
+    last_calls: same,
+    clear_tid: same,
+    is_exiting: same,
+    will_block: same,
+    signals_seen: same,
+    forwarded: same,
+    epoll: same,
+    spin: same,
+    debug_registers: same,
+    tick: same,
+    calls_by_site: same,
+    expired_at_ns: same,
+    overtime: same,
+    affinity: same,
+});
+
 /// What a thread has done since it last waited by itself.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct ThreadSpin {
     /// Its clock reads, yields and empty polls.
     pub(crate) clock: SpinDetector,
@@ -72,7 +102,7 @@ pub(crate) struct ThreadSpin {
 }
 
 /// A thread's reads of the time-stamp counter.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct CounterReads {
     pub(crate) detector: SpinDetector,
     pub(crate) count: u64,
@@ -81,7 +111,7 @@ pub(crate) struct CounterReads {
 }
 
 /// A thread's run without a trapped call.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Streak {
     /// Since its start, or since its last preemption.
     pub(crate) cpu_time: Duration,
@@ -91,7 +121,7 @@ pub(crate) struct Streak {
 }
 
 /// The loop in which a thread has been preempted. Nothing is known about one that is not tight.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct PreemptedLoop {
     pub(crate) known: Option<Arc<KnownLoop>>,
     /// The memory that it accesses.
@@ -113,6 +143,13 @@ pub(crate) enum State {
     /// A first thread that ended before the others of its process: the kernel keeps it until they
     /// have.
     Ended,
+}
+
+impl Copyable for State {
+    fn save(&self, saver: &mut Saver) -> Result<Saved<Self>, Refusal> {
+        let State::Parked(park) = self else { return Err(Refusal::new(BUSY)) };
+        Ok(wrapped(park.save(saver)?, State::Parked))
+    }
 }
 
 /// How a ready thread is resumed when it gets the turn.
@@ -143,6 +180,15 @@ pub(crate) struct Park {
     /// How often its files have been polled in vain.
     pub(crate) empty_polls: u64,
 }
+
+copy_rules!(Park {
+    wait: nested,
+    sequence: same,
+    checked_in_epoch: same,
+    signals: same,
+    is_without_signals: same,
+    empty_polls: same,
+});
 
 impl Thread {
     /// A thread that has been stopped before its first instruction.
@@ -216,10 +262,44 @@ pub(crate) struct TracedProcess {
     pub(crate) has_lost_trap_action: bool,
     pub(crate) runtime: Runtime,
     pub(crate) job: Job,
+    /// `None` unless it is a copy whose parent is a copy too.
+    pub(crate) stand_in: Option<StandIn>,
+}
+
+copy_rules!(TracedProcess {
+    tid: tid,
+    pidfd: custom(|pidfd, _| {
+        let old = procfs::process_of(pidfd).unwrap_or_default();
+        Ok(Box::new(move |restorer| Ok(sys::open_pidfd(restorer.tid(old)?)?)))
+    }),
+    space: same,
+    recorded_cpu_time: default,
+    is_fresh: same,
+    traps_output: same,
+    is_dumpable: same,
+    has_lost_trap_action: same,
+    runtime: same,
+    job: same,
+    // The template knows the parents.
+    stand_in: default,
+});
+
+/// The child that the kernel knows in place of a copied process.
+///
+/// Linux can't make the copy of a child the child of its parent's copy. So that copy creates a
+/// child which never runs, and which ends when the copied child does. Signals to the parent, its
+/// waits and zombies thus remain the kernel's. Only the status must be replaced.
+#[derive(Debug)]
+pub(crate) struct StandIn {
+    pub(crate) tid: Tid,
+    pub(crate) pidfd: OwnedFd,
+    pub(crate) parent: Id,
+    /// The signal that the copied child gets when its parent ends, or 0.
+    pub(crate) death_signal: i32,
 }
 
 /// The state of a process under job control.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Job {
     pub(crate) is_stopped: bool,
     /// Its threads that would have had a turn since it was stopped.
@@ -243,12 +323,23 @@ impl TracedProcess {
             has_lost_trap_action: false,
             runtime: Runtime::Unknown,
             job: Job::default(),
+            stand_in: None,
         }
+    }
+
+    /// The kernel's id by which its parent waits for it.
+    pub(crate) fn child_tid(&self) -> Tid {
+        self.stand_in.as_ref().map_or(self.tid, |stand_in| stand_in.tid)
+    }
+
+    /// The kernel's id of its parent.
+    pub(crate) fn parent(&self) -> Option<Tid> {
+        procfs::parent(self.child_tid())
     }
 }
 
 /// What a process runs. It is determined only if Go programs are to run as event loops.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) enum Runtime {
     Unknown,
     Go(GoLoop),
@@ -256,7 +347,7 @@ pub(crate) enum Runtime {
 }
 
 /// The state of a Go program that runs as an event loop.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct GoLoop {
     /// Its monitor thread, once that has slept.
     pub(crate) monitor: Option<Id>,

@@ -36,6 +36,9 @@ use crate::linux::models::timers::Timers;
 use crate::linux::net::stack::Stack;
 use crate::outcome::{Counters, Notice};
 use crate::program::Program;
+use std::collections::BTreeSet;
+use crate::linux::kernel::copying::copy_rules;
+use crate::linux::kernel::copying::Numbered;
 
 /// Some notices contain names that the program chooses, so their number is limited.
 const MAX_NOTICES_OF_A_KIND: usize = 16;
@@ -63,6 +66,8 @@ pub(crate) struct Tree {
     pub(crate) net: Option<Stack>,
     /// The timeouts of sockets by inode and option, as they were before the kernel rounded them.
     pub(crate) socket_timeouts: BTreeMap<(u64, i32), u64>,
+    /// The inodes of the pairs of sockets that it has created. Some have been closed.
+    pub(crate) socket_pairs: BTreeSet<[u64; 2]>,
     /// Whether it has asked for the credentials of the senders on any socket.
     pub(crate) passes_credentials: bool,
     pub(crate) streams: Streams,
@@ -82,6 +87,41 @@ pub(crate) struct Tree {
     /// Only in tests of the supervisor.
     pub(crate) random_nudges: Option<Rng>,
 }
+
+copy_rules!(Tree {
+    program: new(|restorer| Ok(restorer.program.clone())),
+    tasks: nested,
+    scheduler: nested,
+    clock: nested,
+    counter: same,
+    page: nested,
+    timers: nested,
+    futexes: nested,
+    signals: same,
+    storage: nested,
+    machine: nested,
+    net: nested,
+    socket_timeouts: translated(|old, restorer| {
+        let mut translate = |(inode, option)| (restorer.number(Numbered::Socket, inode), option);
+        Ok(old.iter().map(|(&key, &ns)| (translate(key), ns)).collect())
+    }),
+    socket_pairs: socket_pairs,
+    passes_credentials: same,
+    streams: nested,
+    pipes: nested,
+    rng: same,
+    spinning: same,
+    // A program that can stall is never copied.
+    stalls: new(|restorer| Ok(Stalls::new(restorer.program.seed))),
+    budget: new(|restorer| Ok(Budget::new(restorer.program.budget))),
+    is_paused: same,
+    exit: same,
+    counters: same,
+    notices: same,
+    call_log: same,
+    stacks: empty("its stacks are being read"),
+    random_nudges: same,
+});
 
 /// Decides which thread runs next.
 #[derive(Debug)]
@@ -106,7 +146,20 @@ pub(crate) struct Scheduler {
     _shared_cpu: Option<Rc<SharedCpu>>,
 }
 
-#[derive(Debug, Default)]
+copy_rules!(Scheduler {
+    ready: same,
+    interrupted: same,
+    rng: same,
+    epoch: same,
+    registrations_checked_in: same,
+    has_woken: same,
+    last: same,
+    straggler: same,
+    parks: same,
+    _shared_cpu: new(|restorer| Ok(SharedCpu::of(&restorer.program))),
+});
+
+#[derive(Debug, Clone, Default)]
 pub(crate) struct SignalState {
     /// The number of events that may have sent a signal.
     pub(crate) sent: u64,
@@ -121,7 +174,7 @@ pub(crate) struct SignalState {
 }
 
 /// The state of the detection of threads that never wait.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Spinning {
     pub(crate) workload: Workload,
     /// Since when the program has always had such a thread.

@@ -10,6 +10,16 @@ use crate::linux::kernel::ptrace::Signals;
 use crate::linux::kernel::{Id, Result};
 use crate::linux::models::clock::Deadline;
 use crate::linux::net::socket::Snapshot;
+use crate::linux::kernel::copying::copy_rules;
+use crate::linux::kernel::copying::Copyable;
+use crate::linux::kernel::copying::Refusal;
+use crate::linux::kernel::copying::Saved;
+use crate::linux::kernel::copying::Saver;
+use crate::linux::kernel::copying::constant;
+use crate::linux::kernel::copying::wrapped;
+
+/// Only a thread that waits before a call can be copied.
+pub(crate) const BUSY: &str = "one of its threads is not waiting in a system call";
 
 #[derive(Debug)]
 pub(crate) struct Wait {
@@ -22,6 +32,15 @@ pub(crate) struct Wait {
     pub(crate) mask: Option<SignalMask>,
     pub(crate) write_back: Option<WriteBack>,
 }
+
+copy_rules!(Wait {
+    event: nested,
+    deadline: same,
+    timeout_result: same,
+    interrupted_result: same,
+    mask: same,
+    write_back: same,
+});
 
 /// Writes to the program's memory what the kernel would, after a timeout or an interruption.
 pub(crate) type WriteBack = fn(&Call, Ending) -> Result<()>;
@@ -71,6 +90,24 @@ pub(crate) enum Event {
     Aio(u64),
 }
 
+impl Copyable for Event {
+    fn save(&self, saver: &mut Saver) -> std::result::Result<Saved<Self>, Refusal> {
+        Ok(match *self {
+            Event::Sleep => constant(|| Event::Sleep),
+            Event::Pause => constant(|| Event::Pause),
+            Event::Handover => constant(|| Event::Handover),
+            Event::Futex => constant(|| Event::Futex),
+            Event::Files(ref files) => wrapped(files.save(saver)?, Event::Files),
+            Event::Child => constant(|| Event::Child),
+            Event::Signal(signals) => constant(move || Event::Signal(signals)),
+            Event::Change => constant(|| Event::Change),
+            Event::Sync => constant(|| Event::Sync),
+            Event::Aio(ring) => constant(move || Event::Aio(ring)),
+            Event::Stall | Event::Spin(_) | Event::Vfork(_) => return Err(Refusal::new(BUSY)),
+        })
+    }
+}
+
 /// A file that a thread waits for.
 #[derive(Debug)]
 pub(crate) enum Awaited {
@@ -85,6 +122,23 @@ pub(crate) enum Awaited {
     Copy(OwnedFd, i16),
     /// The program's own input, which comes only from the supervisor.
     Input,
+}
+
+impl Copyable for Awaited {
+    fn save(&self, saver: &mut Saver) -> std::result::Result<Saved<Self>, Refusal> {
+        Ok(match *self {
+            Awaited::Descriptor(number, events) => {
+                constant(move || Awaited::Descriptor(number, events))
+            }
+            Awaited::Connection(number, events, snapshot) => {
+                constant(move || Awaited::Connection(number, events, snapshot))
+            }
+            Awaited::Copy(ref file, events) => {
+                wrapped(file.save(saver)?, move |file| Awaited::Copy(file, events))
+            }
+            Awaited::Input => constant(|| Awaited::Input),
+        })
+    }
 }
 
 /// Memory that a spinning thread accesses, and its content when the thread was stopped.

@@ -13,7 +13,7 @@ const PLACEMENT: Class = Harmless("The real memory node of a page affects only s
 
 #[rustfmt::skip]
 pub(super) const ROWS: &[Row] = &[
-    row("mmap", MAPPED_FILE, mappings::mmap).when(When::TrackedIf(&mappings::SHARED_FILE)),
+    row("mmap", MAPPED_FILE, mappings::mmap).when(When::OnDiskIf(&mappings::SHARED_FILE)),
     row("mprotect pkey_mprotect", MAPPED_FILE, mappings::mprotect)
         .when(When::TrackedIf(&mappings::WRITABLE)),
     row("msync", MAPPED_FILE, mappings::msync),

@@ -59,6 +59,7 @@ pub(super) enum When {
     OnMachine,
     /// On a private machine, or if the durable state of the files is tracked.
     OnDisk,
+    OnDiskIf(&'static [Condition]),
     /// Like `If`, but only if that state is tracked.
     TrackedIf(&'static [Condition]),
     OnNetwork,

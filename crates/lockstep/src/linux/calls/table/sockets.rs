@@ -1,7 +1,7 @@
 //! Sockets.
 
 use super::row::Class::{self, Exact, Modeled};
-use super::row::{Row, When, row, untrapped};
+use super::row::{Row, When, row};
 use crate::linux::calls::buffers::Layout::{Addressed, Message};
 use crate::linux::calls::{messages, net, reads, sockets, writes};
 use crate::linux::state::request::Action;
@@ -15,7 +15,8 @@ const OPTIONS: Class = Modeled("Each option of a simulated socket has a class in
 #[rustfmt::skip]
 pub(super) const ROWS: &[Row] = &[
     row("socket", SIMULATED, sockets::socket).then(sockets::created),
-    untrapped("socketpair", Exact),
+    row("socketpair", Exact, |_, _| Ok(Action::finish())).then(sockets::paired)
+        .when(When::OnMachine).uncounted(),
     row("bind", SIMULATED, sockets::bind).then(sockets::bound),
     row("connect", SIMULATED, sockets::connect).then(sockets::connected),
     row("accept accept4", SIMULATED, sockets::accept).then(net::setup::accepted),

@@ -23,7 +23,7 @@ pub(crate) use instruction_traps::{
     TrappedInstruction, disable_random_keys, set_own_traps, share_counter_trap, trap_counter_reads,
     traps_after_exec,
 };
-pub(crate) use registers::Registers;
+pub(crate) use registers::{FURTHER_REGISTER_SETS, Registers};
 
 use crate::linux::kernel::memory::Memory;
 

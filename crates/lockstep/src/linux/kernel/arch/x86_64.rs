@@ -27,7 +27,7 @@ pub(crate) use instruction_traps::{
     traps_after_exec,
 };
 pub(crate) use operands::MAX_INSTRUCTION_BYTES;
-pub(crate) use registers::Registers;
+pub(crate) use registers::{FURTHER_REGISTER_SETS, Registers};
 pub(crate) use shortcut_code::{SHORTCUT_CALLS, patch_call_site};
 
 /// `AUDIT_ARCH_X86_64`, by which a seccomp filter recognizes the instruction set.

@@ -50,6 +50,19 @@ impl OwnedObject {
         self.address.is_some()
     }
 
+    /// The permissions and the content of a segment. `None` for any other object.
+    pub(crate) fn segment(&self) -> Option<Segment> {
+        let address = self.address?;
+        // SAFETY: the kernel fills the status. The segment has that size and stays attached, and
+        // no thread of its program runs.
+        unsafe {
+            let mut status = std::mem::zeroed::<libc::shmid_ds>();
+            Errno::result(libc::shmctl(self.id, libc::IPC_STAT, &raw mut status)).ok()?;
+            let content = std::slice::from_raw_parts(address.cast(), status.shm_segsz).to_vec();
+            Some(Segment { status, content })
+        }
+    }
+
     /// Without `CAP_SYS_ADMIN`, as in a container, even root may remove only its own objects. A
     /// child then becomes the creator; a thread would make this whole process untraceable.
     fn remove(&self) {
@@ -77,6 +90,30 @@ impl OwnedObject {
                 ObjectKind::Queue => libc::msgctl(self.id, libc::IPC_RMID, ptr::null_mut()),
             }
         })
+    }
+}
+
+/// A segment of shared memory at one moment.
+pub(crate) struct Segment {
+    status: libc::shmid_ds,
+    pub(crate) content: Vec<u8>,
+}
+
+impl Segment {
+    /// Creates an equal segment, and returns it with its id.
+    pub(crate) fn create(&self) -> nix::Result<(OwnedObject, i32)> {
+        let (size, mut status) = (self.content.len(), self.status);
+        // SAFETY: the new segment has the size of the content, and is attached during the copy.
+        unsafe {
+            let id = Errno::result(libc::shmget(libc::IPC_PRIVATE, size, 0o600))?;
+            let object = OwnedObject::new(ObjectKind::Memory, id, size as u64, None);
+            let address = libc::shmat(id, ptr::null(), 0);
+            Errno::result(address.addr() as isize)?;
+            ptr::copy_nonoverlapping(self.content.as_ptr(), address.cast(), size);
+            libc::shmdt(address);
+            Errno::result(libc::shmctl(id, libc::IPC_SET, &raw mut status))?;
+            Ok((object, id))
+        }
     }
 }
 

@@ -15,6 +15,7 @@ use std::path::{Path, PathBuf};
 use super::shadow::Shadow;
 use crate::linux::models::handle::{chunks_of, data_in, link_to, read_padded, with_write_access};
 use crate::linux::models::rng::Rng;
+use crate::linux::kernel::copying::copy_rules;
 
 /// No file is longer than the largest `off_t`.
 pub(crate) const WHOLE_FILE: Range<u64> = 0..i64::MAX as u64;
@@ -69,6 +70,21 @@ pub(super) struct Content {
     /// `None` unless the file may have a writable mapping.
     shadow: Option<Shadow>,
 }
+
+copy_rules!(Content {
+    file: nested,
+    epoch: same,
+    versions: custom(|versions, saver| {
+        saver.bytes += versions.len() * ZEROS.len();
+        rules::same(versions, saver)
+    }),
+    failed: same,
+    durable: same,
+    resized: same,
+    truncations: same,
+    edit: same,
+    shadow: nested,
+});
 
 impl Content {
     /// The content of a file that is durable as it is.

@@ -11,6 +11,7 @@ use std::rc::Rc;
 
 use crate::linux::models::handle::{Attributes, FileKey, Handle, if_found, key_of};
 use crate::linux::models::rng::Rng;
+use crate::linux::kernel::copying::copy_rules;
 
 /// A change holds descriptors, and each sync examines all changes. Beyond this number the oldest is
 /// committed, as when the journal of a real file system is full.
@@ -26,6 +27,12 @@ pub(super) struct Journal {
     pub(super) has_overflowed: bool,
 }
 
+copy_rules!(Journal {
+    changes: nested,
+    announced: nested,
+    has_overflowed: same,
+});
+
 #[derive(Debug)]
 pub(super) struct Change {
     sequence: u64,
@@ -35,6 +42,13 @@ pub(super) struct Change {
     pub(super) attributes: Option<(Handle, Attributes)>,
 }
 
+copy_rules!(Change {
+    sequence: same,
+    time_ns: same,
+    names: nested,
+    attributes: empty("it has changed extended attributes without a sync"),
+});
+
 /// An entry of a directory, before and after a change.
 #[derive(Debug)]
 pub(super) struct Name {
@@ -43,6 +57,13 @@ pub(super) struct Name {
     pub(super) before: Option<Handle>,
     after: Option<FileKey>,
 }
+
+copy_rules!(Name {
+    directory: nested,
+    name: same,
+    before: nested,
+    after: optional_key,
+});
 
 impl Journal {
     /// `time` is the sequence number and the time of the call. Ignores names outside `roots`.

@@ -11,10 +11,21 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 
 use crate::linux::models::handle::{copy_data, data_in, read_padded};
+use crate::linux::kernel::copying::Copyable;
+use crate::linux::kernel::copying::Refusal;
+use crate::linux::kernel::copying::Saved;
+use crate::linux::kernel::copying::Saver;
+use crate::linux::kernel::copying::wrapped;
 
 /// The content of a mapped file when it was last examined.
 #[derive(Debug)]
 pub(super) struct Shadow(File);
+
+impl Copyable for Shadow {
+    fn save(&self, saver: &mut Saver) -> Result<Saved<Self>, Refusal> {
+        Ok(wrapped(self.0.save(saver)?, Shadow))
+    }
+}
 
 impl Shadow {
     pub(super) fn new(file: &File, scratch: &Path) -> io::Result<Shadow> {

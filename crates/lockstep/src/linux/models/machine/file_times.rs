@@ -27,7 +27,7 @@ const MAX_FILES: usize = 500_000;
 type Bursts = Arc<[[i128; 2]]>;
 
 /// Times are in nanoseconds since 1970.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct FileTimes {
     pub(super) root: Vec<u8>,
     /// The virtual time of a file that is older than all bursts.

@@ -17,6 +17,7 @@ use nix::sys::time::TimeSpec;
 
 use super::replace_file;
 use crate::linux::models::handle::{FileKey, key_of};
+use crate::linux::kernel::copying::copy_rules;
 
 const NS_PER_S: i128 = 1_000_000_000;
 const FIRST_NUMBER: u64 = 1000;
@@ -50,6 +51,24 @@ pub(crate) struct Inodes {
     unpublished: Vec<FileKey>,
     published: usize,
 }
+
+copy_rules!(Inodes {
+    files: by_key,
+    inherited: by_key,
+    inherited_data: translated(|old, restorer| {
+        let mut new = old.clone();
+        new.values_mut().for_each(|(key, _)| *key = restorer.key(*key));
+        Ok(new)
+    }),
+    emptied: keys,
+    synced: keys,
+    count: same,
+    roots: same,
+    table: same,
+    changes: same,
+    unpublished: keys,
+    published: same,
+});
 
 /// A file system of the machine. Programs tell them apart by their device numbers: InnoDB does not
 /// sync a log that is on the device of `/dev/shm`.
@@ -120,12 +139,7 @@ impl Inodes {
         };
         inodes.exchange(changes);
         for (path, metadata, volume) in inodes.walk() {
-            let modified = nanoseconds(metadata.mtime(), metadata.mtime_nsec());
-            let changed = nanoseconds(metadata.ctime(), metadata.ctime_nsec());
-            // The change time is always real, so a modification time just before it is real too.
-            let is_real = (0..NS_PER_S).contains(&(changed - modified));
-            let (key, modified) =
-                (key_of(&metadata), if is_real { now_ns.into() } else { modified });
+            let (key, modified) = (key_of(&metadata), stored_time(&metadata).unwrap_or(now_ns.into()));
             inodes.inherited.extend((volume != Volume::OfRun).then_some((key, modified)));
             if let Some(&(device, number, created, changed)) =
                 known.get(path.as_os_str().as_encoded_bytes())
@@ -271,7 +285,8 @@ impl Inodes {
             table.extend(path.as_os_str().as_encoded_bytes());
             // A file with a further name elsewhere may be the user's.
             let found = names.entry(key_of(&metadata)).and_modify(|count| *count += 1).or_insert(1);
-            if metadata.is_dir() || *found == metadata.nlink() {
+            let is_stored = nanoseconds(metadata.mtime(), metadata.mtime_nsec()) == modified;
+            if !is_stored && (metadata.is_dir() || *found == metadata.nlink()) {
                 let time = TimeSpec::from(Duration::from_nanos(modified.max(0) as u64));
                 let _result =
                     utimensat(AT_FDCWD, &path, &time, &time, UtimensatFlags::NoFollowSymlink);
@@ -313,6 +328,14 @@ impl Inodes {
         }
         found
     }
+}
+
+/// The modification time of a file, unless that is the real time of its last change.
+pub(crate) fn stored_time(metadata: &Metadata) -> Option<i128> {
+    let modified = nanoseconds(metadata.mtime(), metadata.mtime_nsec());
+    let changed = nanoseconds(metadata.ctime(), metadata.ctime_nsec());
+    // The change time is always real, so a modification time just before it is real too.
+    (!(0..NS_PER_S).contains(&(changed - modified))).then_some(modified)
 }
 
 fn age(modified_ns: i128, now_ns: u64) -> Duration {

@@ -10,7 +10,7 @@ pub(crate) const END: u64 = i32::MAX as u64;
 /// The size of `struct linux_dirent64` without its name.
 const HEADER_BYTES: usize = 19;
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Order {
     key: u64,
 }

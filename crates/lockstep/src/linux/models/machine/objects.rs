@@ -9,6 +9,13 @@ use nix::errno::Errno;
 use nix::libc;
 
 use crate::linux::kernel::sys::system_v::{ObjectKind, OwnedObject, QueueName};
+use crate::linux::kernel::copying::copy_rules;
+use crate::linux::kernel::copying::Copyable;
+use crate::linux::kernel::copying::Numbered;
+use crate::linux::kernel::copying::Refusal;
+use crate::linux::kernel::copying::Saved;
+use crate::linux::kernel::copying::Saver;
+use crate::linux::kernel::copying::constant;
 
 #[derive(Debug, Default)]
 pub(crate) struct Objects {
@@ -16,6 +23,11 @@ pub(crate) struct Objects {
     all: Vec<Object>,
     queues: BTreeMap<Vec<u8>, QueueName>,
 }
+
+copy_rules!(Objects {
+    all: nested,
+    queues: empty("it has a message queue"),
+});
 
 #[derive(Debug)]
 pub(crate) struct Object {
@@ -26,6 +38,23 @@ pub(crate) struct Object {
     pub(crate) kernel_id: i32,
     /// `None` once the program has removed it. A segment lasts until it is no longer attached.
     pub(crate) owned: Option<OwnedObject>,
+}
+
+impl Copyable for Object {
+    fn save(&self, saver: &mut Saver) -> Result<Saved<Self>, Refusal> {
+        let Object { kind, key, size, kernel_id: old_id, ref owned } = *self;
+        let Some(owned) = owned else {
+            return Ok(constant(move || Object { kind, key, size, kernel_id: -1, owned: None }));
+        };
+        let refusal = || Refusal::new("it has System V semaphores or a message queue");
+        let segment = owned.segment().ok_or_else(refusal)?;
+        saver.bytes += segment.content.len();
+        Ok(Box::new(move |restorer| {
+            let (owned, kernel_id) = segment.create()?;
+            restorer.numbers.insert((Numbered::Segment, old_id as u64), kernel_id as u64);
+            Ok(Object { kind, key, size, kernel_id, owned: Some(owned) })
+        }))
+    }
 }
 
 impl Objects {
@@ -66,6 +95,12 @@ impl Objects {
         let owned = Some(OwnedObject::new(kind, kernel_id, size, creator));
         self.all.push(Object { kind, key, size, kernel_id, owned });
         self.all.len() as i64
+    }
+
+    /// Whether the program has a segment with this id in the kernel, and has not removed it.
+    pub(crate) fn has_segment(&self, kernel_id: u64) -> bool {
+        let mut segments = self.all.iter().filter(|it| it.kind == ObjectKind::Memory);
+        segments.any(|it| it.owned.is_some() && it.kernel_id as u64 == kernel_id)
     }
 
     /// The kernel's name for a POSIX message queue.

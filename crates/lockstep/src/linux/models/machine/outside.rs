@@ -13,6 +13,7 @@ use super::lock;
 use super::paths::{as_path, below, bytes, shown};
 use crate::linux::models::handle::{FileKey, key_of};
 use crate::outcome::Notice;
+use crate::linux::kernel::copying::copy_rules;
 
 /// The file by which a tool marks a folder as its cache.
 pub(crate) const CACHE_TAG: &str = "CACHEDIR.TAG";
@@ -44,6 +45,17 @@ pub(crate) struct OutsideFiles {
     seen: BTreeMap<Vec<u8>, Notice>,
     findings: BTreeMap<Vec<u8>, Notice>,
 }
+
+copy_rules!(OutsideFiles {
+    run: new(|restorer| Ok(super::Run::of(&restorer.program).map(|it| Arc::clone(&it.authors)))),
+    this: same,
+    read: same,
+    changed: same,
+    stale: same,
+    unread: by_key,
+    seen: same,
+    findings: same,
+});
 
 impl OutsideFiles {
     pub(super) fn new(run: Option<Arc<Authors>>, role: &str, directory: &Path) -> Self {

@@ -30,6 +30,7 @@ use super::replace_file;
 use crate::linux::kernel::arch::PRIVATE_PREFIX_COUNT;
 use crate::outcome::Notice;
 use crate::used_files::{self, Use};
+use crate::linux::kernel::copying::copy_rules;
 
 pub(crate) const PROCESSES: &[u8] = b"/proc";
 
@@ -45,7 +46,18 @@ pub(crate) struct Paths {
     /// The first bytes of every absolute path that is translated or has a virtual status, unless it
     /// begins with two slashes. `None` if any path may be, or if every path is recorded.
     pub(crate) private_prefixes: Option<[[u8; 4]; PRIVATE_PREFIX_COUNT]>,
+    /// Whether the program has used a file beside its own directories, such as another host's.
+    pub(crate) has_used_neighbor: bool,
 }
+
+copy_rules!(Paths {
+    layers: same,
+    copier: nested,
+    directory: same,
+    covered_file: same,
+    private_prefixes: same,
+    has_used_neighbor: same,
+});
 
 /// What a call does with a path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -143,7 +155,8 @@ impl Paths {
             .prefixes(project.into_iter().chain([&*directory]))
             .filter(|_| !is_changed && !used_files::has_all_lookups());
         let layers = Layers::new(mounts, owner, covered.collect(), provided);
-        Paths { layers, copier: Copier::default(), directory, covered_file, private_prefixes }
+        let copier = Copier::default();
+        Paths { layers, copier, directory, covered_file, private_prefixes, has_used_neighbor: false }
     }
 
     /// Resolves a path, and makes the copies that the call needs. `start` is the real path of the
@@ -188,6 +201,7 @@ impl Paths {
             original.iter().for_each(|path| self.record_use(path, of_original));
             through_link.iter().chain([&real]).for_each(|path| self.record_use(path, usage));
         }
+        self.has_used_neighbor |= self.is_of_neighbor(&real, intent);
         if *kind == Kind::Missing && intent == Intent::Read {
             self.copier.report_missing(&entries);
         }
@@ -248,6 +262,20 @@ impl Paths {
         } else {
             (self.layers.mounted_in(&directory), false)
         }
+    }
+
+    /// Programs look for their settings in all folders above their own, so a missing one is not.
+    fn is_of_neighbor(&self, real: &[u8], intent: Intent) -> bool {
+        let Some(parent) = as_path(&self.directory).parent().map(Path::as_os_str) else {
+            return false;
+        };
+        let Some(rest) = below(real, parent.as_bytes()).filter(|rest| rest.len() > 1) else {
+            return false;
+        };
+        let name_bytes = rest[1..].iter().take_while(|&&byte| byte != b'/').count();
+        let entry = &real[..=parent.len() + name_bytes];
+        let is_own = self.layers.mounts.0.iter().any(|mount| below(&mount.real, entry).is_some());
+        !is_own && (intent.is_change() || as_path(entry).exists())
     }
 
     fn is_in_system_folders(&self, real: &[u8]) -> bool {

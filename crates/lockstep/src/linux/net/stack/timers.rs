@@ -10,10 +10,10 @@ use super::Stack;
 use crate::linux::net::socket::{Phase, Route};
 use crate::net::{ConnectionId, SocketEvent, Tuning};
 
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Timers(BTreeMap<ConnectionId, Timer>);
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Timer {
     length: Duration,
     /// `None` until the next step, because the time is unknown when something arrives.

@@ -20,6 +20,8 @@ const GENERAL_SET: usize = 1;
 const VECTOR_SET: usize = 2;
 const THREAD_SET: usize = 0x401;
 const CALL_SET: usize = 0x404;
+/// The sets that a thread has besides the general one. A system call discards those of SVE.
+pub(crate) const FURTHER_REGISTER_SETS: [usize; 2] = [VECTOR_SET, THREAD_SET];
 /// The 32 vector registers, and the status and control registers.
 const VECTOR_WORDS: usize = 65;
 /// The flag that single steps change.

@@ -33,6 +33,8 @@ const COUNT: usize = size_of::<libc::user_regs_struct>() / 8;
 /// The register sets `NT_PRSTATUS` and `NT_X86_XSTATE`.
 const GENERAL_SET: usize = 1;
 const VECTOR_SET: usize = 0x202;
+/// The sets that a thread has besides the general one.
+pub(crate) const FURTHER_REGISTER_SETS: [usize; 1] = [VECTOR_SET];
 /// Enough for the vector registers of AVX-512.
 const VECTOR_WORDS: usize = 352;
 /// The trap and resume flags, which single steps change.

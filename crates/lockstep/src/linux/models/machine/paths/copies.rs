@@ -16,6 +16,7 @@ use super::{Intent, as_path, shown};
 use crate::linux::kernel::errno_of;
 use crate::linux::models::handle::{FileKey, Handle, copy_data, key_of};
 use crate::outcome::Notice;
+use crate::linux::kernel::copying::copy_rules;
 
 /// Every host makes its copies again in every run.
 const MAX_BYTES: u64 = 1 << 30;
@@ -29,6 +30,13 @@ pub(super) struct Copier {
     pub(super) copies: Vec<Copy>,
     pub(super) notices: Vec<Notice>,
 }
+
+copy_rules!(Copier {
+    bytes: same,
+    emptied: same,
+    copies: empty("it is copying a file"),
+    notices: same,
+});
 
 /// A file that has just been copied.
 #[derive(Debug)]

@@ -22,7 +22,7 @@ use crate::linux::models::handle::{FileKey, key_of};
 /// The supervisor would see other entries there than the program does.
 const KERNEL_FOLDERS: [&[u8]; 2] = [PROCESSES, b"/sys"];
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Layers {
     pub(super) mounts: Mounts,
     pub(super) owner: Owner,
