@@ -2,12 +2,13 @@
 //!
 //! `args` resolves all sources of options into typed arguments, `settings` holds the settings
 //! shared by a command's runs, `cluster` loads cluster files, `baseline` tries their tests without
-//! faults, `commands` has one file per command, `help` lays out the help pages, and `terminal`
-//! prints.
+//! faults, `commands` has one file per command, `caching` runs one with copies of hosts, `help` lays
+//! out the help pages, and `terminal` prints.
 
 mod args;
 mod baseline;
 mod bundled;
+mod caching;
 mod cluster;
 mod commands;
 mod error;
@@ -72,7 +73,8 @@ fn run() -> Result<ExitStatus, CliError> {
     let began = clock::time_of_day() - jiff::SignedDuration::from_millis(1);
     let sign_of_life =
         (!is_quiet && !command.is_interactive()).then(|| SignOfLife::of(sources.command_name()));
-    let result = command.run(&mut sources);
+    let reread = || Some(CommandLine::from_arg_matches(&matches).ok()?.command);
+    let result = caching::run(command, &mut sources, reread);
     drop(sign_of_life);
     let status = result.unwrap_or_else(|error| error.report());
     if prunes_store {

@@ -5,13 +5,15 @@
 //! - `virtual_run` executes plans without a run directory, for searches;
 //! - `seeds` records the runs of a sweep, and `shard` finds this process's part of one;
 //! - `diff`, `determinism` and `node_replay` compare runs; `snapshot` copies the files of one;
-//! - `call_logs` compares the system calls of two runs; `stack_replay` reads the stacks of one;
+//! - `call_logs` compares the system calls of two runs; `repetition` repeats a failed one;
+//! - `caches` lets the runs of a service copy their hosts from earlier ones;
 //! - `bundled` hosts the bundled nodes;
 //! - `leftovers` finds files that outlive a run, and `certificates` errors that its date causes.
 
 #[cfg_attr(not(feature = "nodes"), path = "execution/no_bundled.rs")]
 pub(crate) mod bundled;
 pub(crate) mod call_logs;
+pub(crate) mod caches;
 mod certificates;
 pub(crate) mod determinism;
 pub(crate) mod diff;
@@ -24,7 +26,7 @@ mod recorder;
 pub(crate) mod seeds;
 pub(crate) mod shard;
 pub(crate) mod snapshot;
-mod stack_replay;
+mod repetition;
 pub mod status;
 pub(crate) mod virtual_run;
 
@@ -50,7 +52,7 @@ use glomers_store::project::Project;
 use glomers_store::run_directory::journal::Journal as ReadJournal;
 use glomers_store::run_directory::log::Log;
 use glomers_store::run_directory::manifest::{NodeProgram, RunFile};
-use glomers_store::run_directory::{RunDirectory, StoreError, facts, files, timeline};
+use glomers_store::run_directory::{RunDirectory, StoreError, facts, files, stacks, timeline};
 use glomers_store::summary::State;
 use glomers_verdict::conclusion::explain_shrunk;
 use glomers_verdict::{Conclusion, Warning, WarningKind};
@@ -61,6 +63,7 @@ use self::publish::PublishError;
 use self::recorder::Recorder;
 use self::status::{Progress, Status};
 use crate::project::source::Source;
+use glomers_world::cache::Ledger;
 
 /// The most messages for which a run ends by showing its trail. With more, reading the journal
 /// takes seconds; `glomers why` does it on request.
@@ -212,6 +215,9 @@ pub enum TestError {
     /// A report can't be generated.
     #[error(transparent)]
     Publish(#[from] PublishError),
+    /// The run has used a cache, and differs from its repetition without one.
+    #[error("{}", ExecuteError::SpoiledCache)]
+    SpoiledCache,
 }
 
 /// A new random seed, short enough to be typed.
@@ -290,7 +296,7 @@ fn run_in(
     {
         conclusion.add_doubt(plan, doubt.to_owned());
     }
-    let concluded = Concluded { conclusion, real_time, leftovers };
+    let concluded = Concluded { conclusion, real_time, leftovers, ledger: None };
     write_results(request, directory, file, concluded, history, log)
 }
 
@@ -300,6 +306,8 @@ struct Concluded {
     real_time: Duration,
     /// The files of earlier runs that the nodes had open.
     leftovers: Vec<PathBuf>,
+    /// That of the caches, if one may have shortened the run.
+    ledger: Option<Ledger>,
 }
 
 /// Explains a run whose journal and logs are in `directory`, and writes its other files.
@@ -307,7 +315,7 @@ fn write_results(
     request: &Request<'_>,
     directory: &RunDirectory,
     file: &mut RunFile,
-    Concluded { mut conclusion, real_time, leftovers }: Concluded,
+    Concluded { mut conclusion, real_time, leftovers, ledger }: Concluded,
     history: HistoryFollower,
     mut log: Log,
 ) -> Result<Report, TestError> {
@@ -328,8 +336,8 @@ fn write_results(
                 false => Some(executor.run(Job::new(calm)).ok()?.conclusion),
             }
         });
-        if let Err(error) = stack_replay::add_stacks(directory.path(), plan, &conclusion, &executor)
-        {
+        let stacks = repetition::repeat(directory.path(), plan, &conclusion, ledger, &executor)?;
+        if let Some(Err(error)) = stacks.map(|it| stacks::write(directory.path(), &it)) {
             problems.push(format!("can't write {}: {error}", files::STACKS));
         }
         if let Err(error) = timeline::restamp_logs(directory.path()) {
@@ -454,6 +462,7 @@ fn run_nodes(
     let journal = Journal::to_file(&directory.file(files::JOURNAL))?;
     let mut world = World::new(plan.world_options(request.clock), journal);
     world.surroundings().call_log = call_log.cloned();
+    world.surroundings().cache = caches::testing();
     recorder.watch_messages(&mut world, request);
     if plan.has_tcp() {
         timeline::capture(&mut world, directory.path());

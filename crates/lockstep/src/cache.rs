@@ -56,6 +56,10 @@ pub struct Ledger(Arc<Mutex<Usage>>);
 /// The content of a [`Ledger`]. Its times are real ones.
 #[derive(Debug, Clone, Default)]
 pub struct Usage {
+    /// In how many runs a tape has replied.
+    pub runs: u64,
+    /// How many runs have been compared with their repetition from a boot.
+    pub audits: u64,
     /// How many programs have booted.
     pub boots: u64,
     /// How many have been copied from a template.
@@ -101,9 +105,13 @@ impl Cache {
     }
 
     /// Call it when all programs of a run have been dropped. It moves their directories to its
-    /// shelf. Returns whether a tape has replied in that run.
-    pub fn end_run(&self) -> bool {
-        self.store.borrow_mut().end_run()
+    /// shelf. If a tape has replied in that run, returns the new count of [`Usage::runs`].
+    pub fn end_run(&self) -> Option<u64> {
+        let count = |usage: &mut Usage| {
+            usage.runs += 1;
+            usage.runs
+        };
+        self.store.borrow_mut().end_run().then(|| self.ledger.update(count))
     }
 
     /// Where it records its work.
@@ -116,6 +124,11 @@ impl Ledger {
     /// The totals so far.
     pub fn usage(&self) -> Usage {
         self.update(|usage| usage.clone())
+    }
+
+    /// Adds one to [`Usage::audits`].
+    pub fn count_audit(&self) {
+        self.update(|usage| usage.audits += 1);
     }
 
     /// Records a [flaw](Usage::flaw), unless there is one.

@@ -43,6 +43,18 @@ impl Scratch {
     pub fn path(&self) -> &Path {
         self.directory.path()
     }
+
+    /// Removes all that is in it.
+    pub fn clear(&self) -> io::Result<()> {
+        for entry in fs::read_dir(self.path())? {
+            let path = entry?.path();
+            fs::remove_file(&path).unwrap_or_else(|_| remove(&path));
+        }
+        match fs::read_dir(self.path())?.next() {
+            Some(_) => Err(io::ErrorKind::DirectoryNotEmpty.into()),
+            None => Ok(()),
+        }
+    }
 }
 
 impl Drop for Scratch {

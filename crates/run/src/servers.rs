@@ -43,6 +43,7 @@ use glomers_world::{
 use serde_json::json;
 
 use self::logs::Logs;
+use glomers_world::cache::InitialFiles;
 pub use self::preparation::PrepareError;
 pub(crate) use self::readiness::{Progress, Readiness};
 
@@ -196,8 +197,8 @@ impl Servers {
         })
     }
 
-    /// How to start the launcher of a host now. If its directory doesn't exist yet, it is created
-    /// with the host's initial files.
+    /// How to start the launcher of a host now. If its directory doesn't exist yet, it gets the
+    /// host's initial files.
     pub(crate) fn prepare_host(
         &self,
         index: usize,
@@ -214,11 +215,8 @@ impl Servers {
                 command.secrets.clone_from(&self.masked);
             }
         }
-        if !launcher.directory.exists() {
-            let is_unprivileged = commands.iter().any(|command| command.is_unprivileged);
-            self.write_files(index, &launcher.directory, is_unprivileged)
-                .map_err(|source| SpawnError::System { node: node.clone(), source })?;
-        }
+        let is_unprivileged = commands.iter().any(|command| command.is_unprivileged);
+        let files = (!launcher.directory.exists()).then(|| self.files(index, is_unprivileged));
         self.logs.clear(node);
         for (server, _, settings) in self.definition.servers_on(index) {
             if let Some(text) = &settings.ready.log {
@@ -229,6 +227,7 @@ impl Servers {
         }
         let image = self.file.images.as_ref().map(|all| &all[self.definition.role_index(index)]);
         let mut spec = command::launch(launcher, &commands);
+        spec.files = files;
         spec.folders = self.folders(index, &spec, &commands, image)?;
         spec.folders.role = format!("role {}", self.definition.role_index(index));
         Ok(spec)
@@ -306,18 +305,25 @@ impl Servers {
             .transpose()
     }
 
-    fn write_files(&self, index: usize, directory: &Path, is_unprivileged: bool) -> io::Result<()> {
-        fs::create_dir_all(directory)?;
-        if let Some(images) = &self.file.images {
-            images[self.definition.role_index(index)].write(directory)?;
-        } else if self.definition.servers().any(|server| server.prepare.is_some()) {
-            return Err(io::Error::other("the cluster file's `prepare` commands have not run"));
-        }
-        for (name, text) in self.definition.files_on(index) {
-            write_inside(directory, name.as_ref(), &text.text(self.scope(index)))
-                .map_err(|error| io::Error::other(format!("can't write {name:?}: {error}")))?;
-        }
-        if is_unprivileged { folders::give_away(directory) } else { Ok(()) }
+    fn files(&self, index: usize, is_unprivileged: bool) -> InitialFiles {
+        let (images, role) = (self.file.images.clone(), self.definition.role_index(index));
+        let needs_image = self.definition.servers().any(|server| server.prepare.is_some());
+        let texts = self.definition.files_on(index);
+        let texts = Vec::from_iter(texts.map(|it| (it.0.clone(), it.1.text(self.scope(index)))));
+        // No other images get this address while the closure holds them.
+        let name = format!("{:?}", (images.as_ref().map(Arc::as_ptr), role, &texts, is_unprivileged));
+        InitialFiles::new(name, move |directory| {
+            if let Some(images) = &images {
+                images[role].write(directory)?;
+            } else if needs_image {
+                return Err(io::Error::other("the cluster file's `prepare` commands have not run"));
+            }
+            for (name, text) in &texts {
+                write_inside(directory, name.as_ref(), text)
+                    .map_err(|error| io::Error::other(format!("can't write {name:?}: {error}")))?;
+            }
+            if is_unprivileged { folders::give_away(directory) } else { Ok(()) }
+        })
     }
 }
 

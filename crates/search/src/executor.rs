@@ -4,10 +4,12 @@
 //! threads and returns the results in order, so a search's outcome never depends on the number of
 //! threads. A canceled run has no result, so a search can't mistake it for a verdict.
 //!
+//! - `audit`: repeats runs without the cache;
 //! - `job`: one plan, and what to record of its run;
 //! - `pool`: the threads;
 //! - `progress`: reports each run, and what it is for.
 
+mod audit;
 pub(crate) mod job;
 pub(crate) mod pool;
 pub mod progress;
@@ -28,6 +30,7 @@ use glomers_world::bind_worker_thread;
 
 pub use self::job::{Finished, Job};
 use self::progress::Progress;
+use glomers_world::cache::Cache;
 
 /// Runs under virtual time never wait, so more threads would only take memory and delay the
 /// reaction to a signal.
@@ -35,17 +38,37 @@ const MAX_THREADS_PER_CPU: usize = 4;
 
 /// The nodes under test.
 pub trait Nodes {
-    /// How to host the nodes of one run, and a guard that is dropped after they have stopped, such
-    /// as a temporary directory.
+    /// How to host the nodes of one run.
     ///
     /// # Errors
     /// If the system lacks something that the nodes need.
-    fn host(&self, plan: &Plan) -> Result<(Hosting, Box<dyn Any>), RunError>;
+    fn host(&self, plan: &Plan) -> Result<Hosted, RunError>;
+
+    /// The same without a cache, for a run that must leave no logs.
+    ///
+    /// # Errors
+    /// As [`host`](Self::host).
+    fn host_from_boot(&self, plan: &Plan) -> Result<Hosted, RunError> {
+        self.host(plan)
+    }
+
+    /// Each thread of a pool calls it after its last run.
+    fn leave_thread(&self) {}
+}
+
+/// The nodes of one run.
+pub struct Hosted {
+    /// How they are started.
+    pub hosting: Hosting,
+    /// What spares them the steps of earlier runs.
+    pub cache: Option<Cache>,
+    /// It is dropped after they have stopped, as a temporary directory must be.
+    pub guard: Box<dyn Any>,
 }
 
 impl<F: Fn() -> Hosting> Nodes for F {
-    fn host(&self, _: &Plan) -> Result<(Hosting, Box<dyn Any>), RunError> {
-        Ok((self(), Box::new(())))
+    fn host(&self, _: &Plan) -> Result<Hosted, RunError> {
+        Ok(Hosted { hosting: self(), cache: None, guard: Box::new(()) })
     }
 }
 
@@ -58,6 +81,9 @@ pub enum ExecuteError {
     /// A run needed more work than its search allows.
     #[error("a run exceeded the budget of its search")]
     OverBudget,
+    /// A cache has changed a run, so all runs that have used one must be repeated.
+    #[error("the runs with copies of hosts can't be trusted")]
+    SpoiledCache,
     /// The system refused another thread.
     #[error("can't start a thread for parallel runs: {0}")]
     Thread(#[source] io::Error),
@@ -141,16 +167,41 @@ impl<'a> Executor<'a> {
     /// Runs one job on the calling thread.
     ///
     /// # Errors
-    /// If the run is canceled, or a node can't be started.
+    /// If the run is canceled, a node can't be started, or the cache is spoiled.
     pub fn run(&self, job: Job<'_>) -> Result<Finished, ExecuteError> {
-        let (hosting, _guard) = match &self.nodes {
-            Hosts::OnThisThread(nodes) => nodes.host(job.plan()),
-            Hosts::OnThreads(nodes, _) => nodes.host(job.plan()),
-        }?;
+        let (plan, hosted) = (job.plan(), self.nodes().host(job.plan())?);
+        let ledger = hosted.cache.as_ref().map(|cache| cache.ledger().clone());
+        ledger.iter().try_for_each(audit::check)?;
+        let (result, number) = self.run_hosted(job, hosted);
+        let Some(ledger) = ledger else { return result };
+        audit::check(&ledger)?;
+        let finished = result?;
+        if number.is_some_and(audit::is_sampled) {
+            self.audit(Job::new(plan), &finished.conclusion, &ledger)?;
+        }
+        Ok(finished)
+    }
+
+    /// The same, but every program really runs from its start.
+    ///
+    /// # Errors
+    /// As [`run`](Self::run).
+    pub fn run_from_boot(&self, job: Job<'_>) -> Result<Finished, ExecuteError> {
+        let hosted = self.nodes().host_from_boot(job.plan())?;
+        self.run_hosted(job, hosted).0
+    }
+
+    /// Also returns the run's number among those that a cache has shortened.
+    fn run_hosted(
+        &self,
+        mut job: Job<'_>,
+        Hosted { hosting, cache, guard: _guard }: Hosted,
+    ) -> (Result<Finished, ExecuteError>, Option<u64>) {
         if let (Some(worker), Hosting::Lockstep(_)) = (self.worker, &hosting) {
             // Programs share the CPU of their supervisor, so supervisors must not share one.
             bind_worker_thread(worker);
         }
+        job.world().surroundings().cache.clone_from(&cache);
 
         // The judge holds or cuts short the test of a control run, so its verdict says nothing.
         let is_control = job.plan().test_rules.intervention != Intervention::default();
@@ -158,7 +209,14 @@ impl<'a> Executor<'a> {
         let result = job.run(self.mode, hosting, &self.cancel);
         let has_failed = |run: &Finished| run.conclusion.validity != Validity::Valid;
         self.progress.end_run(!is_control && result.as_ref().is_ok_and(has_failed));
-        result
+        (result, cache.and_then(|cache| cache.end_run()))
+    }
+
+    fn nodes(&self) -> &dyn Nodes {
+        match &self.nodes {
+            Hosts::OnThisThread(nodes) => *nodes,
+            Hosts::OnThreads(nodes, _) => &**nodes,
+        }
     }
 
     /// Calls `work` for each item, in parallel if possible, and passes the results to `on_result`
@@ -190,7 +248,7 @@ impl<'a> Executor<'a> {
             let executor = Executor::new(nodes, mode).until(cancel);
             work(item, &Executor { worker: Some(worker), progress: progress.clone(), ..executor })
         };
-        pool::parallel(threads, &self.cancel, items, work, on_result)
+        pool::parallel(threads, &self.cancel, items, work, || nodes.leave_thread(), on_result)
     }
 }
 

@@ -370,6 +370,8 @@ pub struct SweepFile {
     file: Locked,
     project: ProjectFiles,
     header: Header,
+    /// Its length when it was opened.
+    first_bytes: u64,
 }
 
 impl SweepFile {
@@ -392,8 +394,9 @@ impl SweepFile {
         })?;
         let project = identity.project.clone();
         let mut collected = Collected { project: Some(project.clone()), ..Collected::default() };
-        let mut file = Self { path: path.to_owned(), file, project, header: header.clone() };
-        let length = file.file.metadata().map_err(error)?.len();
+        let length = file.metadata().map_err(error)?.len();
+        let mut file =
+            Self { path: path.to_owned(), file, project, header: header.clone(), first_bytes: length };
         if length > 0 {
             collected.add_header(header).expect("the first header has nothing to differ from");
             collected.read_lines(path, &file.file)?;
@@ -438,6 +441,14 @@ impl SweepFile {
     /// As [`add`](Self::add).
     pub fn finish(mut self) -> Result<(), SweepFileError> {
         if std::mem::take(&mut self.header.is_unfinished) { self.write_header() } else { Ok(()) }
+    }
+
+    /// Removes all that this process has added.
+    ///
+    /// # Errors
+    /// As [`add`](Self::add).
+    pub fn retract(self) -> Result<(), SweepFileError> {
+        self.file.set_len(self.first_bytes).map_err(|error| SweepFileError::new(&self.path, error))
     }
 
     fn write_header(&mut self) -> Result<(), SweepFileError> {

@@ -30,6 +30,7 @@ use crate::program::{ExitStatus, HostSpec, SpawnError, StepOutcome, SteppedProgr
 use crate::secrets::Secrets;
 use crate::stuck_thread::StuckThread;
 use crate::violation::ViolationKind;
+use glomers_lockstep::cache::Cache;
 
 /// Variables that nodes don't inherit. They describe where and how this program was started, and
 /// would make runs from different directories or shells differ.
@@ -113,6 +114,8 @@ pub struct Surroundings {
     pub exec_filter: Option<ExecFilter>,
     /// The project, if its files have virtual times.
     pub checkout: Option<Checkout>,
+    /// Spares them the steps that earlier runs have had.
+    pub cache: Option<Cache>,
 }
 
 /// How a program is started.
@@ -142,14 +145,14 @@ pub(crate) struct Launch {
 /// Loads a program. It starts running with its first step.
 pub(crate) fn start_in_lockstep(
     node: &NodeId,
-    HostSpec { process: spec, variables, folders }: &HostSpec,
+    HostSpec { process: spec, variables, folders, files }: &HostSpec,
     launch: &Launch,
 ) -> Result<Box<dyn SteppedProgram>, SpawnError> {
     let Launch {
         seed, node_seed, kill_loss, starts_at, clock_offset_ns, limits, interrupt, ..
     } = *launch;
     let Prepared { program: path, log, assertions } = prepare(node, spec, limits)?;
-    let Surroundings { neighbors, secrets, aliases, checkout, call_log, .. } =
+    let Surroundings { neighbors, secrets, aliases, checkout, call_log, cache, .. } =
         launch.surroundings.clone();
     // A host's own variables may select another interpreter.
     let interpreter = env::var_os("PATH")
@@ -228,7 +231,10 @@ pub(crate) fn start_in_lockstep(
     let program = Features { allows_long_computations, exposes_loopback }.apply_to(program);
     let program =
         program.call_log(call_log.is_some()).exec_filter(launch.surroundings.exec_filter.clone());
-    let process = Process::start(&program).map_err(|source| match source {
+    let files = files.clone().map(|files| files.then(AssertionFile::remove));
+    let process = Process::start_host(&program, files.as_ref(), cache.as_ref());
+    let process = process.map_err(|source| match source {
+        StartError::Files { error } => SpawnError::System { node: node.clone(), source: error },
         StartError::Exec { error, .. } => explain(node, &path, &spec.directory, error),
         source => SpawnError::Lockstep { node: node.clone(), source: Box::new(source) },
     })?;

@@ -67,6 +67,14 @@ impl ModeArgument {
     }
 }
 
+/// `--no-cache`.
+#[derive(Debug, Clone, Copy, Args)]
+pub(super) struct CacheArgument {
+    /// Boot the hosts of a service in every run, instead of copying them from earlier runs.
+    #[arg(long)]
+    no_cache: bool,
+}
+
 /// Gathers everything that sets an option of the parsed command. `glomers.toml` is searched for in
 /// `directory` and its ancestors.
 ///

@@ -22,6 +22,7 @@ use super::terminal::output;
 use super::terminal::progress::Terminal;
 use crate::execution::seeds::UnstoredRun;
 use crate::execution::{self, Hooks, Report, Request, virtual_run};
+use super::args::CacheArgument;
 
 /// The settings that all runs of a command share.
 #[derive(Debug, Clone)]
@@ -92,6 +93,9 @@ pub(super) struct TestDescription {
 
     #[command(flatten)]
     mode: ModeArgument,
+
+    #[command(flatten)]
+    _cache: CacheArgument,
 
     #[command(flatten)]
     store: StoreArgument,

@@ -3,7 +3,7 @@
 
 pub(crate) mod real_time;
 
-use std::any::Any;
+
 use std::fs;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ use std::time::Duration;
 use glomers_plan::Plan;
 use glomers_platform::clock::Stopwatch;
 use glomers_platform::scratch::Scratch;
-use glomers_run::cluster::Hosting;
+
 use glomers_run::{CheckedPlan, Event, RunError};
 use glomers_search::executor::{ExecuteError, Executor, Job, Nodes};
 use glomers_search::judge::{Run, judge_replay};
@@ -27,6 +27,9 @@ use glomers_world::{ClockKind, Journal};
 
 use super::history::HistoryFollower;
 use super::{Concluded, Report, Request, TestError, leftovers, virtual_run};
+use super::caches::{self, Disks};
+use super::virtual_run::ProgramNodes;
+use glomers_search::executor::Hosted;
 
 /// Like [`Campaign::run`], but `see` also gets the run of each seed whose result `is_wanted`.
 /// `executor` must host `program`.
@@ -103,7 +106,8 @@ impl UnstoredRun {
     /// run's plan.
     pub(crate) fn store(self, request: &Request<'_>) -> Result<Report, TestError> {
         let Recording { real_time, leftovers, events, output } = self.run.record;
-        let concluded = Concluded { conclusion: self.run.conclusion, real_time, leftovers };
+        let ledger = caches::ledger().filter(|ledger| ledger.usage().runs > 0);
+        let concluded = Concluded { conclusion: self.run.conclusion, real_time, leftovers, ledger };
         super::in_new_directory(request, |directory, file| {
             let mut log = Log::create(directory)?;
             log.write(&request.announcement())?;
@@ -154,18 +158,18 @@ fn record(
     run: RunJob<'_>,
     executor: &Executor<'_>,
 ) -> Result<(Conclusion, Recording), ExecuteError> {
-    let disks = virtual_run::scratch_directory(plan)?;
+    let disks = virtual_run::disks(plan)?;
     let output = virtual_run::scratch_directory(plan)?;
     let mut events = Vec::new();
     let mut leftovers = Vec::<PathBuf>::new();
     let mut observe = |event: &Event<'_>| {
         events.push(event.to_string());
         // The nodes still run, and have their files open.
-        if matches!(event, Event::TearingDown) && !program.is_bundled {
+        if matches!(event, Event::TearingDown) && !program.is_bundled && disks.cache().is_none() {
             leftovers = leftovers::find(disks.path());
         }
     };
-    let nodes = LoggedNodes { program, clock, disks: disks.path(), logs: output.path() };
+    let nodes = LoggedNodes { program, clock, disks: &disks, logs: output.path() };
     let stopwatch = Stopwatch::start();
     let job = recorded_job(plan, clock, output.path())?.on_event(&mut observe);
     let conclusion = run(job, &executor.with_nodes(&nodes))?;
@@ -179,10 +183,10 @@ pub(super) fn record_in(
     program: &NodeProgram,
     executor: &Executor<'_>,
 ) -> Option<Conclusion> {
-    let (disks, logs) = (Scratch::new().ok()?, output.join(files::NODE_LOGS));
+    let (disks, logs) = (Disks::new().ok()?, output.join(files::NODE_LOGS));
     fs::create_dir(output).and_then(|()| fs::create_dir(&logs)).ok()?;
     let clock = ClockKind::Virtual;
-    let nodes = LoggedNodes { program, clock, disks: disks.path(), logs: &logs };
+    let nodes = LoggedNodes { program, clock, disks: &disks, logs: &logs };
     let run = recorded_job(plan, clock, output).and_then(|mut job| {
         let recorder = job.world().record_stacks();
         Ok((executor.with_nodes(&nodes).run(job)?.conclusion, recorder.take()))
@@ -213,13 +217,18 @@ fn recorded_job<'a>(
 struct LoggedNodes<'a> {
     program: &'a NodeProgram,
     clock: ClockKind,
-    disks: &'a Path,
+    disks: &'a Disks,
     logs: &'a Path,
 }
 
 impl Nodes for LoggedNodes<'_> {
-    fn host(&self, plan: &Plan) -> Result<(Hosting, Box<dyn Any>), RunError> {
+    fn host(&self, plan: &Plan) -> Result<Hosted, RunError> {
         let Self { program, clock, disks, logs } = *self;
-        Ok((virtual_run::hosting_on(clock, program, plan, disks, logs)?, Box::new(())))
+        let hosting = virtual_run::hosting_on(clock, program, plan, disks.path(), logs)?;
+        Ok(Hosted { hosting, cache: disks.cache(), guard: Box::new(()) })
+    }
+
+    fn host_from_boot(&self, plan: &Plan) -> Result<Hosted, RunError> {
+        ProgramNodes(self.program).host_from_boot(plan)
     }
 }

@@ -1,6 +1,6 @@
 //! Hosts a node's program in a run. Searches have thousands of runs, so theirs leave no directory.
 
-use std::any::Any;
+
 use std::io;
 use std::num::NonZero;
 use std::path::{Path, PathBuf};
@@ -13,11 +13,12 @@ use glomers_platform::{signals, system};
 use glomers_protocol::NodeId;
 use glomers_run::RunError;
 use glomers_run::cluster::{Hosting, Specification};
-use glomers_search::executor::{Executor, Nodes};
+use glomers_search::executor::{Executor, Hosted, Nodes};
 use glomers_store::run_directory::manifest::NodeProgram;
 use glomers_world::{ClockKind, ProcessSpec};
 
 use super::bundled;
+use super::caches::{self, Disks};
 
 /// Runs plans on `program` until a signal arrives, up to `jobs` at a time (default: one per CPU).
 pub(crate) fn executor(
@@ -32,9 +33,23 @@ pub(crate) fn executor(
 pub(crate) struct ProgramNodes<'a>(pub(crate) &'a NodeProgram);
 
 impl Nodes for ProgramNodes<'_> {
-    fn host(&self, plan: &Plan) -> Result<(Hosting, Box<dyn Any>), RunError> {
-        let scratch = scratch_directory(plan)?;
-        Ok((hosting(self.0, plan, scratch.path(), scratch.path())?, Box::new(scratch)))
+    fn host(&self, plan: &Plan) -> Result<Hosted, RunError> {
+        self.host_on(disks(plan)?, plan)
+    }
+
+    fn host_from_boot(&self, plan: &Plan) -> Result<Hosted, RunError> {
+        self.host_on(Disks::new().map_err(|source| system_error(plan, source))?, plan)
+    }
+
+    fn leave_thread(&self) {
+        caches::leave_thread();
+    }
+}
+
+impl ProgramNodes<'_> {
+    fn host_on(&self, disks: Disks, plan: &Plan) -> Result<Hosted, RunError> {
+        let hosting = hosting(self.0, plan, disks.path(), disks.path())?;
+        Ok(Hosted { hosting, cache: disks.cache(), guard: Box::new(disks) })
     }
 }
 
@@ -94,6 +109,11 @@ pub(super) fn node_directory(scratch: &Path, node: &NodeId, disk: u64) -> PathBu
 /// A temporary directory for the nodes' files during one run.
 pub(crate) fn scratch_directory(plan: &Plan) -> Result<Scratch, RunError> {
     Scratch::new().map_err(|source| system_error(plan, source))
+}
+
+/// The same, for a run that may use this thread's cache.
+pub(super) fn disks(plan: &Plan) -> Result<Disks, RunError> {
+    Disks::for_plan(plan).map_err(|source| system_error(plan, source))
 }
 
 fn system_error(plan: &Plan, source: io::Error) -> RunError {

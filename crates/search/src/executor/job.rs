@@ -83,7 +83,7 @@ impl<'a> Job<'a> {
         &mut self.world
     }
 
-    pub(super) fn plan(&self) -> &CheckedPlan {
+    pub(super) fn plan(&self) -> &'a CheckedPlan {
         self.plan
     }
 

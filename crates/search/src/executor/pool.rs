@@ -34,12 +34,13 @@ pub(crate) fn sequential<I, T>(
 }
 
 /// [`Executor::for_each`](super::Executor::for_each) on threads. `work` gets its thread's number,
-/// and a token that is canceled once its result is no longer needed.
+/// and a token that is canceled once its result is no longer needed. Each thread ends with `leave`.
 pub(crate) fn parallel<I: Send, T: Send>(
     threads: NonZero<usize>,
     cancel: &Cancel,
     items: impl IntoIterator<Item = I>,
     work: impl Fn(I, usize, &Cancel) -> Result<T, ExecuteError> + Sync,
+    leave: impl Fn() + Sync,
     mut on_result: impl FnMut(T) -> ControlFlow<()>,
 ) -> Result<(), ExecuteError> {
     let (cancel, threads, mut items) = (cancel.child(), threads.get(), items.into_iter().fuse());
@@ -53,6 +54,7 @@ pub(crate) fn parallel<I: Send, T: Send>(
             let result = catch_unwind(AssertUnwindSafe(work));
             finish.send((index, result)).expect("the receiver outlives the threads");
         }
+        leave();
     };
     thread::scope(|scope| {
         // Dropping these two stops the threads, even if the closure panics.

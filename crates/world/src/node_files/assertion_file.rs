@@ -46,10 +46,13 @@ impl AssertionFile {
     /// The file of a node that is about to start in `directory`. Removes the file of an earlier
     /// start.
     pub(crate) fn new(directory: &Path) -> Self {
-        let path = directory.join(ASSERTION_FILE);
+        Self::remove(directory);
+        Self { path: directory.join(ASSERTION_FILE), files: Vec::new(), left_bytes: MAX_BYTES }
+    }
+
+    pub(crate) fn remove(directory: &Path) {
         // Usually there is no file. If it can't be removed, the node can't write it either.
-        let _ = fs::remove_file(&path);
-        Self { path, files: Vec::new(), left_bytes: MAX_BYTES }
+        let _ = fs::remove_file(directory.join(ASSERTION_FILE));
     }
 
     /// Opens the file, if the program has created or replaced it since the last call.

@@ -7,6 +7,7 @@ use glomers_lockstep::StartError;
 use glomers_lockstep::folders::Folders;
 use glomers_node::{NodeId, Random};
 use thiserror::Error;
+use glomers_lockstep::cache::InitialFiles;
 
 /// How a node's process is started.
 ///
@@ -41,12 +42,14 @@ pub struct HostSpec {
     pub variables: Vec<(String, String)>,
     /// Its folders. Only a [container](crate::MachineModel::Container) has system folders.
     pub folders: Folders,
+    /// What its directory begins with. `None` if that exists already, or begins empty.
+    pub files: Option<InitialFiles>,
 }
 
 impl HostSpec {
     /// A host that runs this process, with no additional variables.
     pub fn new(process: ProcessSpec) -> Self {
-        Self { process, variables: Vec::new(), folders: Folders::default() }
+        Self { process, variables: Vec::new(), folders: Folders::default(), files: None }
     }
 }
 

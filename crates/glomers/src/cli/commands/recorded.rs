@@ -34,6 +34,7 @@ use crate::cli::terminal::output;
 use crate::cli::terminal::search::RunProgress;
 use crate::cli::{bundled, cluster};
 use crate::execution::{Report, seeds};
+use crate::cli::args::CacheArgument;
 
 /// The replay file in the directory of a shrunk run.
 pub(super) const SHRUNK: &str = "shrunk.txt";
@@ -60,6 +61,9 @@ pub(super) struct RecordedArguments {
 
     #[command(flatten)]
     mode: ModeArgument,
+
+    #[command(flatten)]
+    _cache: CacheArgument,
 
     #[command(flatten)]
     node: NodeArguments,

@@ -55,6 +55,7 @@ proptest! {
             &cancel,
             0..items.len(),
             |index, _, _| work(index),
+|| (),
             collect(&mut seen, last),
         );
         prop_assert_eq!(&seen, &expected);
@@ -72,7 +73,7 @@ fn results_are_in_order_when_items_finish_in_reverse() {
         unfinished.store(item, Ordering::SeqCst);
         Ok(item)
     };
-    parallel(threads(4), &Cancel::default(), 0..4, work, collect(&mut seen, 9)).unwrap();
+    parallel(threads(4), &Cancel::default(), 0..4, work, || (), collect(&mut seen, 9)).unwrap();
     assert_eq!(seen, [0, 1, 2, 3]);
 }
 
@@ -89,8 +90,7 @@ fn there_are_no_more_threads_than_items_or_than_allowed() {
         parallel(
             threads(allowed),
             &Cancel::default(),
-            0..items,
-            work,
+            0..items, work, || (),
             collect(&mut Vec::new(), 99),
         )
         .unwrap();
@@ -106,7 +106,7 @@ fn a_long_item_lets_a_bounded_number_of_others_pass() {
         wait_until(|| item > 0 || finished.load(Ordering::SeqCst) >= window - 1);
         Ok(finished.fetch_add(1, Ordering::SeqCst))
     };
-    parallel(threads(2), &Cancel::default(), items, work, |_| ControlFlow::Break(())).unwrap();
+    parallel(threads(2), &Cancel::default(), items, work, || (), |_| ControlFlow::Break(())).unwrap();
     assert_eq!(taken.get(), window);
 }
 
@@ -118,7 +118,7 @@ fn a_break_cancels_later_items_but_not_the_caller() {
         wait_until(|| started.load(Ordering::SeqCst) >= 3);
         if item == 0 { Ok(item) } else { endless(cancel) }
     };
-    parallel(threads(3), &cancel, 0.., work, collect(&mut seen, 0)).unwrap();
+    parallel(threads(3), &cancel, 0.., work, || (), collect(&mut seen, 0)).unwrap();
     assert_eq!((seen, cancel.is_canceled()), (vec![0], false));
 }
 
@@ -131,7 +131,7 @@ fn cancellation_ends_the_items_in_progress_and_is_an_error() {
         }
         endless(cancel)
     };
-    let ended = parallel(threads(3), &search, 0.., work, collect(&mut seen, 9));
+    let ended = parallel(threads(3), &search, 0.., work, || (), collect(&mut seen, 9));
     assert!(matches!(ended, Err(ExecuteError::Canceled)), "{ended:?}");
     let ended = sequential(&search, 0.., Ok, collect(&mut seen, 9));
     assert!(matches!(ended, Err(ExecuteError::Canceled)), "{ended:?}");
@@ -146,7 +146,7 @@ fn a_signal_cancels_the_items_in_progress() {
         SIGNAL.store(15, Ordering::SeqCst);
         endless(cancel)
     };
-    let ended = parallel(threads(2), &search, 0.., work, ControlFlow::Continue);
+    let ended = parallel(threads(2), &search, 0.., work, || (), ControlFlow::Continue);
     assert!(matches!(ended, Err(ExecuteError::Canceled)), "{ended:?}");
     assert_eq!(search.signal(), Some(15));
 }
@@ -159,7 +159,7 @@ fn a_panic_reaches_the_caller_after_the_earlier_results() {
         2 => panic!("item 2"),
         _ => endless(cancel),
     };
-    let run = || parallel(threads(3), &Cancel::default(), 0.., work, collect(&mut seen, 9));
+    let run = || parallel(threads(3), &Cancel::default(), 0.., work, || (), collect(&mut seen, 9));
     let panic = catch_unwind(AssertUnwindSafe(run)).unwrap_err();
     assert_eq!((panic.downcast_ref::<&str>(), seen), (Some(&"item 2"), vec![0, 1]));
 }
@@ -168,5 +168,5 @@ fn a_panic_reaches_the_caller_after_the_earlier_results() {
 #[should_panic(expected = "in the caller")]
 fn a_panic_of_the_caller_ends_the_threads() {
     let work = |item, _, cancel: &Cancel| if item == 0 { Ok(()) } else { endless(cancel) };
-    let _ = parallel(threads(3), &Cancel::default(), 0.., work, |()| panic!("in the caller"));
+    let _ = parallel(threads(3), &Cancel::default(), 0.., work, || (), |()| panic!("in the caller"));
 }

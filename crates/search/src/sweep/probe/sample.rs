@@ -5,6 +5,7 @@ use glomers_run::CheckedPlan;
 
 use crate::executor::{ExecuteError, Executor};
 use crate::judge::Run;
+use crate::executor::Job;
 
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Sample {
@@ -25,7 +26,8 @@ impl Sample {
     /// Whether a second run differs from the first.
     pub(super) fn varies(&self, executor: &Executor<'_>) -> Result<bool, ExecuteError> {
         let Some(first) = self.trace_hash else { return Ok(false) };
-        let second = Run::execute(CheckedPlan::new(self.plan.clone())?, executor)?;
+        // A cache would only play the first run back.
+        let second = executor.run_from_boot(Job::new(&CheckedPlan::new(self.plan.clone())?))?;
         Ok(second.conclusion.trace_hash != first)
     }
 }

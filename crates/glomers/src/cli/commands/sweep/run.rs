@@ -24,6 +24,8 @@ use crate::cli::error::CliError;
 use crate::cli::settings::Settings;
 use crate::cli::terminal::output;
 use crate::execution::seeds::{self, UnstoredRun};
+use crate::execution::caches;
+use glomers_search::executor::ExecuteError;
 
 /// A sweep gives up on a cluster that does not start in this many seeds. Each may take seconds.
 const MAX_FAILED_STARTS: u32 = 3;
@@ -135,6 +137,10 @@ impl SweepArguments {
             }
             ended
         };
+        if caches::ledger().is_some_and(|ledger| ledger.is_spoiled()) {
+            collector.file?.map(SweepFile::retract).transpose()?;
+            return Err(ExecuteError::SpoiledCache.into());
+        }
         collector.finish(is_interrupted(ended)?)
     }
 }

@@ -1,0 +1,65 @@
+//! Runs a command with the caches of hosts, and again without them if they turn out to be wrong.
+
+use std::num::NonZero;
+use std::thread;
+
+use glomers_platform::signals;
+use glomers_protocol::text::{count, escape};
+use glomers_world::cache::Usage;
+
+use super::args::Sources;
+use super::commands::Command;
+use super::terminal::output;
+use super::{CliError, ExitStatus};
+use crate::execution::caches;
+
+/// `reread` returns the command again.
+pub(super) fn run(
+    command: Command,
+    sources: &mut Sources,
+    reread: impl FnOnce() -> Option<Command>,
+) -> Result<ExitStatus, CliError> {
+    if !sources.has("no-cache") {
+        let jobs = sources.value("jobs").and_then(|jobs| jobs.parse().ok());
+        caches::open(jobs.or_else(|| thread::available_parallelism().ok()).unwrap_or(NonZero::<usize>::MIN));
+    }
+    let result = command.run(sources);
+    let usage = caches::close();
+    if sources.has("verbose") {
+        describe(&usage).iter().for_each(|line| output::note(line));
+    }
+    let Some(flaw) = usage.flaw.filter(|_| !signals::cancel().is_canceled()) else { return result };
+    let Some(command) = reread() else { return result };
+    output::note(&format!(
+        "warning: {}. Glomers discards the results so far, and repeats all runs with --no-cache.",
+        escape(&flaw)
+    ));
+    command.run(sources)
+}
+
+/// What the caches have done, and why they have not done more. Empty if they had no host.
+fn describe(usage: &Usage) -> Vec<String> {
+    let Usage { runs, audits, boots, copies, failed_copies, templates, .. } = *usage;
+    let mut lines = Vec::new();
+    if boots > 0 {
+        lines.push(format!(
+            "The cache shortened {}, and {audits} were repeated from a boot. Hosts booted {}, and \
+             were copied {} from {}; {} failed.",
+            count(runs, "run"),
+            count(boots, "time"),
+            count(copies, "time"),
+            count(templates, "template"),
+            count(failed_copies, "attempt"),
+        ));
+        let [new, repeated, copying] =
+            [usage.new, usage.repeated, usage.copying].map(|time| time.as_secs_f64());
+        lines.push(format!(
+            "New steps took {new:.1} s, repeated ones {repeated:.1} s, and copying {copying:.1} s."
+        ));
+    }
+    let refusal = |(sentence, times): (&String, &u64)| {
+        format!("{} ({}).", escape(sentence), count(*times, "time"))
+    };
+    lines.extend(usage.refusals.iter().map(refusal));
+    lines
+}
