@@ -12,8 +12,8 @@
 
 #[cfg_attr(not(feature = "nodes"), path = "execution/no_bundled.rs")]
 pub(crate) mod bundled;
-pub(crate) mod call_logs;
 pub(crate) mod caches;
+pub(crate) mod call_logs;
 mod certificates;
 pub(crate) mod determinism;
 pub(crate) mod diff;
@@ -23,10 +23,10 @@ mod leftovers;
 pub(crate) mod node_replay;
 pub mod publish;
 mod recorder;
+mod repetition;
 pub(crate) mod seeds;
 pub(crate) mod shard;
 pub(crate) mod snapshot;
-mod repetition;
 pub mod status;
 pub(crate) mod virtual_run;
 
@@ -56,6 +56,7 @@ use glomers_store::run_directory::{RunDirectory, StoreError, facts, files, stack
 use glomers_store::summary::State;
 use glomers_verdict::conclusion::explain_shrunk;
 use glomers_verdict::{Conclusion, Warning, WarningKind};
+use glomers_world::cache::Ledger;
 use glomers_world::{CallLog, ClockKind, Journal, Secrets, World};
 
 use self::history::HistoryFollower;
@@ -63,7 +64,6 @@ use self::publish::PublishError;
 use self::recorder::Recorder;
 use self::status::{Progress, Status};
 use crate::project::source::Source;
-use glomers_world::cache::Ledger;
 
 /// The most messages for which a run ends by showing its trail. With more, reading the journal
 /// takes seconds; `glomers why` does it on request.

@@ -15,16 +15,21 @@ pub enum CasePlaceholder {
     Pytest,
     /// A selector for JUnit's `--select`.
     Junit,
+    /// A hyphen. The command starts before its case is known, and reads the whole name from its
+    /// standard input. So all cases share its start.
+    Stdin,
 }
 
 impl CasePlaceholder {
-    pub const ALL: [(&str, Self); 6] = [
+    pub const STDIN: &str = "{case.stdin}";
+    pub const ALL: [(&str, Self); 7] = [
         ("{case}", Self::Name),
         ("{class}", Self::Class),
         ("{case.regex}", Self::Regex),
         ("{case.go}", Self::Go),
         ("{case.pytest}", Self::Pytest),
         ("{case.junit}", Self::Junit),
+        (Self::STDIN, Self::Stdin),
     ];
 
     /// The first placeholder in a text, with what precedes and follows it.

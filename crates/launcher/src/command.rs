@@ -4,11 +4,15 @@ use std::net::SocketAddrV4;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use glomers_protocol::Body;
 use glomers_world::Secrets;
 use serde::{Deserialize, Serialize};
 
 /// The first argument of the program when it is started as a launcher.
 pub const LAUNCHER_COMMAND: &str = "__launch-servers";
+
+/// The name of a program that only the launcher has. It prints the data of the built-in PostgreSQL.
+pub const POSTGRES_STATE: &str = "__postgres-state";
 
 /// The task that runs under faults.
 pub const RUN: &str = "run";
@@ -21,6 +25,18 @@ pub const STATE: &str = "data.state";
 
 /// The type of the message at which a launcher sends SIGTERM to its servers.
 pub const TERMINATE: &str = "terminate";
+
+/// The body of the message at which a launcher starts the command [`CASE`], which has
+/// [`{case.stdin}`](crate::CasePlaceholder::Stdin). The next request for [`RUN`] names its case.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Prestart {
+    /// As in the [`CaseRequest`].
+    pub results: Option<String>,
+}
+
+impl Body for Prestart {
+    const TYPE: &'static str = "prestart";
+}
 
 /// The user and the group of unprivileged servers. Linux reserves this ID for a user who owns no
 /// files.

@@ -5,24 +5,26 @@
 //! - `process`: a server or a task, and its output;
 //! - `tasks`: runs tasks on request;
 //! - `cases`: reads the results of a test's cases;
-//! - `records`: passes on the data that a store prints;
+//! - `records`: passes on the data that a store prints; `postgres`: prints that of PostgreSQL;
 //! - `failure`: finds the message in the output of a failed test;
 //! - `stacks`: reports where a test has failed.
 
 mod cases;
 mod clock;
 mod failure;
+mod postgres;
 mod process;
 mod records;
 mod stacks;
 mod tasks;
 
 use std::env;
+use std::ffi::OsString;
 use std::io::{self, Read};
 use std::os::fd::AsFd;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::ExitStatusExt;
-use std::process::{ExitStatus, exit};
+use std::process::{ExitStatus, Stdio, exit};
 use std::time::Duration;
 
 use nix::errno::Errno;
@@ -32,7 +34,7 @@ use signal_hook::low_level;
 
 use self::process::{Process, announce, log};
 use self::tasks::Tasks;
-use crate::{Announcement, LAUNCHER_COMMAND, ServerCommand};
+use crate::{Announcement, LAUNCHER_COMMAND, POSTGRES_STATE, ServerCommand};
 
 /// The time between two attempts to connect to a server's port.
 const PROBE_INTERVAL: Duration = Duration::from_millis(10);
@@ -42,8 +44,10 @@ const CANNOT_EXECUTE: i32 = 126;
 /// Runs the launcher, and never returns, if this process was started as one.
 pub fn run_if_requested() {
     let mut arguments = env::args_os().skip(1);
-    if arguments.next().is_none_or(|command| command != LAUNCHER_COMMAND) {
-        return;
+    match arguments.next() {
+        Some(command) if command == LAUNCHER_COMMAND => {}
+        Some(command) if command == POSTGRES_STATE => print_state(arguments),
+        _ => return,
     }
     let commands = arguments.map(|json| serde_json::from_slice(json.as_encoded_bytes()));
     let commands = commands.collect::<Result<_, _>>().map_err(io::Error::from);
@@ -54,6 +58,13 @@ pub fn run_if_requested() {
             exit(CANNOT_EXECUTE)
         }
     }
+}
+
+fn print_state(arguments: impl Iterator<Item = OsString>) -> ! {
+    let excluded = Vec::from_iter(arguments.map(|it| it.to_string_lossy().into_owned()));
+    let Err(error) = postgres::print_rows(&excluded) else { exit(0) };
+    log(format!("{error}\n").as_bytes());
+    exit(1)
 }
 
 /// Runs the servers until one of them ends, and returns its status.
@@ -73,7 +84,7 @@ fn supervise(commands: Vec<ServerCommand>) -> io::Result<ExitStatus> {
     let (mut tasks, mut servers) = (Tasks::new(tasks, is_root, is_deployed)?, Vec::new());
     for command in commands {
         let (name, program) = (command.name.clone(), command.program.clone());
-        match Process::start(command, is_root) {
+        match Process::start(command, is_root, Stdio::null()) {
             Ok(server) => servers.push(server),
             Err(error) => {
                 log(format!("[{name}] can't execute {}: {error}\n", program.display()).as_bytes());

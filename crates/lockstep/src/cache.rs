@@ -6,7 +6,7 @@
 //!
 //! At the first new call, the program is copied from the last *template* on its tape, and gets the
 //! calls from there on again. Without a template it boots. Its replies must equal the recorded
-//! ones. On the way it is frozen as further templates, so only a tape that is used again has any.
+//! ones. On the way it is frozen as further templates. New steps get one only if they are slow.
 //!
 //! A run is the same with and without a cache, unless the cache [is spoiled](Usage::flaw).
 //!

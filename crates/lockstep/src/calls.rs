@@ -18,19 +18,28 @@ use crate::outcome::{Counters, Notice, Output};
 /// A method of [`Process`](crate::Process) that changes the program, with its arguments.
 #[derive(Debug, PartialEq)]
 pub(crate) enum Call<'a> {
-    Step { now_ns: u64, input: Cow<'a, [u8]> },
+    Step {
+        now_ns: u64,
+        input: Cow<'a, [u8]>,
+    },
     CloseInput,
     SetPaused(bool),
     SetSyncMode(SyncMode),
     SetClockOffset(i64),
     FailWrite(u32),
     FailChange(bool),
-    Accept { local: SocketAddrV4, remote: SocketAddrV4 },
+    Accept {
+        local: SocketAddrV4,
+        remote: SocketAddrV4,
+    },
     Deliver(ConnectionId, Cow<'a, [u8]>),
     /// Anything but data.
     Arrive(ConnectionId, Arrival<'static>),
     DeliverDatagram(Cow<'a, Datagram>),
-    RefuseDatagram { local: SocketAddrV4, remote: SocketAddrV4 },
+    RefuseDatagram {
+        local: SocketAddrV4,
+        remote: SocketAddrV4,
+    },
     TakeEvents,
     TakeDatagrams,
     TakeLoopbackPairs,
@@ -73,6 +82,19 @@ pub(crate) struct View {
 }
 
 impl Call<'_> {
+    /// Whether it brings data or a connection from another program.
+    #[cfg(supervisor)]
+    pub(crate) fn is_input(&self) -> bool {
+        match self {
+            Call::Step { input, .. } => !input.is_empty(),
+            Call::Accept { .. }
+            | Call::Deliver(..)
+            | Call::Arrive(..)
+            | Call::DeliverDatagram(_) => true,
+            _ => false,
+        }
+    }
+
     /// Only a step can fail, and it then replies too.
     pub(crate) fn apply(&self, tree: &mut Tree) -> (Reply, Result<(), StepError>) {
         let mut reply = Reply::None;
@@ -120,7 +142,9 @@ impl Call<'_> {
             Call::FailWrite(position) => Call::FailWrite(position),
             Call::FailChange(fails) => Call::FailChange(fails),
             Call::Accept { local, remote } => Call::Accept { local, remote },
-            Call::Deliver(connection, bytes) => Call::Deliver(connection, bytes.into_owned().into()),
+            Call::Deliver(connection, bytes) => {
+                Call::Deliver(connection, bytes.into_owned().into())
+            }
             Call::Arrive(connection, arrival) => Call::Arrive(connection, arrival),
             Call::DeliverDatagram(it) => Call::DeliverDatagram(Cow::Owned(it.into_owned())),
             Call::RefuseDatagram { local, remote } => Call::RefuseDatagram { local, remote },

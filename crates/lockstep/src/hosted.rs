@@ -15,9 +15,7 @@ use std::time::Duration;
 use crate::error::{StartError, StepError};
 use crate::losses::Loss;
 use crate::machine::SyncMode;
-use crate::net::{
-    Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent,
-};
+use crate::net::{Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent};
 use crate::outcome::{Counters, Notice, Output, StuckThread};
 use crate::program::Program;
 
@@ -260,6 +258,10 @@ impl Tree {
 
     pub(crate) fn has_synced(&self) -> bool {
         self.has_synced
+    }
+
+    pub(crate) fn process_count(&self) -> usize {
+        1
     }
 
     pub(crate) fn stuck_threads(&self) -> Vec<StuckThread> {

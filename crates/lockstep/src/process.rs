@@ -7,18 +7,18 @@ mod network;
 mod stacks;
 mod stalls;
 
+use std::cell::OnceCell;
 use std::io;
 use std::time::Duration;
 
+use crate::cache::{Cache, InitialFiles, Player};
+use crate::calls::{Call, Reply, View};
 use crate::error::{StartError, StepError};
 use crate::imp::{self, ExitStatus, Tree};
 use crate::losses::Loss;
 use crate::machine::SyncMode;
 use crate::outcome::{Counters, Notice, Output, StuckThread};
 use crate::program::Program;
-use std::cell::OnceCell;
-use crate::cache::{Cache, InitialFiles, Player};
-use crate::calls::{Call, Reply, View};
 
 /// A running program with all its threads and child processes. It runs only inside
 /// [`step`](Process::step).
@@ -190,6 +190,11 @@ impl Process {
         self.tree.get()?.uncontrolled_call()
     }
 
+    /// How many processes it has.
+    pub fn process_count(&self) -> usize {
+        self.ask(Tree::process_count)
+    }
+
     /// The threads that make no progress: the one that was running when the last step failed, and
     /// those that spin or are blocked outside the supervisor's control. Reads the program's
     /// symbols if there is one, which may take tens of milliseconds.
@@ -272,6 +277,7 @@ impl Process {
             outcome
         };
         let Some(player) = &mut self.player else { return apply(tree) };
+        player.prepare(&call, tree);
         let (outcome, cost) = player.measure(|| apply(tree));
         player.record(call, &outcome, cost, &self.view, &mut self.tree);
         outcome

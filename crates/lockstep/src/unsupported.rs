@@ -8,9 +8,7 @@ use std::time::Duration;
 use crate::error::{StartError, StepError};
 use crate::losses::Loss;
 use crate::machine::SyncMode;
-use crate::net::{
-    Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent,
-};
+use crate::net::{Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent};
 use crate::outcome::{Counters, Notice, Output, StuckThread};
 use crate::program::Program;
 
@@ -122,6 +120,10 @@ impl Tree {
     }
 
     pub(crate) fn has_synced(&self) -> bool {
+        match self.never {}
+    }
+
+    pub(crate) fn process_count(&self) -> usize {
         match self.never {}
     }
 

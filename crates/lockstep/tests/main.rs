@@ -8,6 +8,8 @@ mod clock_page;
 #[cfg(test)]
 mod conformance;
 mod containers;
+#[cfg(test)]
+mod copies;
 #[cfg(target_arch = "x86_64")]
 mod counter_trap;
 mod death;

@@ -20,6 +20,8 @@ pub struct PlannedHost {
     /// The name of a server's role. Empty for other hosts.
     pub role: String,
     pub is_volatile: bool,
+    /// Whether its role has the key `builtin`.
+    pub is_built_in: bool,
     /// Whether its role has the key `state`.
     pub has_state: bool,
     /// The patterns of its role's key `state-exclude`.
@@ -54,6 +56,7 @@ impl PlannedHost {
             faults: Faults::All,
             role: String::new(),
             is_volatile: false,
+            is_built_in: false,
             has_state: false,
             excluded_data: Vec::new(),
         }
@@ -116,6 +119,7 @@ impl Plan {
                 .and_then(|it| Some(it.servers.first()?.name.clone()))
                 .unwrap_or_default(),
             is_volatile: role(index).is_some_and(|role| role.is_volatile),
+            is_built_in: role(index).is_some_and(|role| role.is_built_in),
             has_state: role(index).is_some_and(|role| role.tasks.contains_key(STATE)),
             excluded_data: role(index).map(|role| role.excluded_data.clone()).unwrap_or_default(),
         });
@@ -164,6 +168,12 @@ impl Plan {
     /// Whether the operations are executions of a cluster file's test program.
     pub fn has_test(&self) -> bool {
         self.cluster.as_ref().and_then(ClusterFile::test_options).is_some()
+    }
+
+    /// Whether restarts and the last executions begin at round times, so that the runs of a search
+    /// can share them. That is worth a delay only for a test with a runner.
+    pub fn has_fixed_starts(&self) -> bool {
+        self.test_rules.is_lenient && self.test_options().selects_cases
     }
 
     pub fn test_options(&self) -> TestOptions {

@@ -238,7 +238,12 @@ impl<'a> Runner<'a> {
                         self.invoke(generator, request.into_last());
                         return Ok(());
                     }
-                    Next::Operation(request) => self.invoke(generator, request),
+                    Next::Operation(request) => {
+                        if self.has_waited && self.plan.has_fixed_starts() {
+                            self.cluster.renew_test(&mut self.world)?;
+                        }
+                        self.invoke(generator, request);
+                    }
                     Next::Later(at) => break Some(at),
                     Next::WhenFree => break None,
                     Next::Done => return Ok(()),

@@ -36,6 +36,7 @@ use glomers_plan::cluster_file::template::Scope;
 use glomers_plan::cluster_file::varied::{Assignment, Values, VariedSetting};
 use glomers_plan::document::Mistake;
 use glomers_protocol::NodeId;
+use glomers_world::cache::InitialFiles;
 use glomers_world::folders::Folders;
 use glomers_world::{
     ExitReport, HostIndex, HostSpec, ProcessSpec, Secrets, SpawnError, TcpOptions, World,
@@ -43,7 +44,6 @@ use glomers_world::{
 use serde_json::json;
 
 use self::logs::Logs;
-use glomers_world::cache::InitialFiles;
 pub use self::preparation::PrepareError;
 pub(crate) use self::readiness::{Progress, Readiness};
 
@@ -311,7 +311,8 @@ impl Servers {
         let texts = self.definition.files_on(index);
         let texts = Vec::from_iter(texts.map(|it| (it.0.clone(), it.1.text(self.scope(index)))));
         // No other images get this address while the closure holds them.
-        let name = format!("{:?}", (images.as_ref().map(Arc::as_ptr), role, &texts, is_unprivileged));
+        let name =
+            format!("{:?}", (images.as_ref().map(Arc::as_ptr), role, &texts, is_unprivileged));
         InitialFiles::new(name, move |directory| {
             if let Some(images) = &images {
                 images[role].write(directory)?;

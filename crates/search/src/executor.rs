@@ -27,10 +27,10 @@ use glomers_run::cancel::Cancel;
 use glomers_run::cluster::Hosting;
 use glomers_run::{PlanError, RunError};
 use glomers_world::bind_worker_thread;
+use glomers_world::cache::Cache;
 
 pub use self::job::{Finished, Job};
 use self::progress::Progress;
-use glomers_world::cache::Cache;
 
 /// Runs under virtual time never wait, so more threads would only take memory and delay the
 /// reaction to a signal.
@@ -205,10 +205,12 @@ impl<'a> Executor<'a> {
 
         // The judge holds or cuts short the test of a control run, so its verdict says nothing.
         let is_control = job.plan().test_rules.intervention != Intervention::default();
+
         self.progress.begin_run();
         let result = job.run(self.mode, hosting, &self.cancel);
         let has_failed = |run: &Finished| run.conclusion.validity != Validity::Valid;
         self.progress.end_run(!is_control && result.as_ref().is_ok_and(has_failed));
+
         (result, cache.and_then(|cache| cache.end_run()))
     }
 

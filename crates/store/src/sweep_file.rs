@@ -395,8 +395,13 @@ impl SweepFile {
         let project = identity.project.clone();
         let mut collected = Collected { project: Some(project.clone()), ..Collected::default() };
         let length = file.metadata().map_err(error)?.len();
-        let mut file =
-            Self { path: path.to_owned(), file, project, header: header.clone(), first_bytes: length };
+        let mut file = Self {
+            path: path.to_owned(),
+            file,
+            project,
+            header: header.clone(),
+            first_bytes: length,
+        };
         if length > 0 {
             collected.add_header(header).expect("the first header has nothing to differ from");
             collected.read_lines(path, &file.file)?;

@@ -230,6 +230,12 @@ impl Connection {
         &self.target
     }
 
+    /// Sends a message that expects no reply, and then waits for a while.
+    pub async fn announce(&self, body: &impl Body, pause: Duration) {
+        self.client.send(self.target.clone(), body);
+        self.client.sleep(pause).await;
+    }
+
     /// Sends a request and waits for its reply, which is the whole body with keyword keys. The
     /// payload is made by [`fields`], or is anything that serializes as an object.
     ///

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use glomers_check::registry::Entry;
 use glomers_check::{Checker, Finding, Validity, Verdict};
-use glomers_launcher::CaseRequest;
+use glomers_launcher::{CaseRequest, Prestart};
 use glomers_node::Time;
 use glomers_plan::PlannedOperation;
 use glomers_plan::cluster_file::TEST;
@@ -62,6 +62,12 @@ const REPLY_MARGIN: Duration = Duration::from_secs(1);
 /// How often a sweep tries the execution after recovery, and how long it waits in between.
 const FINAL_TRIES: u32 = 12;
 const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// A runner gets the name of its case in a later step than its start, which all cases then share.
+/// Its launcher may begin a few milliseconds after the first operation.
+const HEAD_START: Duration = Duration::from_millis(5);
+/// With [fixed starts](Plan::has_fixed_starts), the last execution and the check begin at a multiple
+/// of this.
+const START_PERIOD: Duration = Duration::from_secs(5);
 
 /// An execution that begins as soon as its client is free.
 pub fn execution(thread: usize) -> PlannedOperation {
@@ -110,6 +116,8 @@ fn build(plan: &Plan) -> Workload {
         is_check_due: options.has_check,
         recovery: plan.recovery,
         due: Some(Time::ZERO),
+        period: plan.has_fixed_starts().then_some(START_PERIOD),
+        is_retrying: false,
     };
     let is_unchecked = rules.ending == test::Ending::Nothing
         || rules.ending == test::Ending::Check && !options.has_check;
@@ -163,6 +171,9 @@ struct Ending {
     recovery: Duration,
     /// `None` while an execution is in progress.
     due: Option<Time>,
+    /// All but retries begin at a multiple of this.
+    period: Option<Duration>,
+    is_retrying: bool,
 }
 
 impl Generator for Ending {
@@ -170,7 +181,11 @@ impl Generator for Ending {
         if !self.is_run_due.get() && !self.is_check_due {
             return Next::Done;
         }
-        let thread = match self.due {
+        let period = self.period.filter(|_| !self.is_retrying);
+        let period_ns = period.map_or(1, |period| period.as_nanos() as u64);
+        let start =
+            |due: Time| Time::from_ns(due.max(context.now).as_ns().next_multiple_of(period_ns));
+        let thread = match self.due.map(start) {
             Some(due) if context.now < due => return Next::Later(due),
             due => due.and_then(|_| context.free.pick(context.random)),
         };
@@ -191,8 +206,9 @@ impl Generator for Ending {
 
     fn observe(&mut self, _: usize, operation: &Operation) {
         if !operation.is_invoke() {
-            self.is_run_due.set(is_retried(operation));
-            let pause = if self.is_run_due.get() { RETRY_DELAY } else { self.recovery };
+            self.is_retrying = is_retried(operation);
+            self.is_run_due.set(self.is_retrying);
+            let pause = if self.is_retrying { RETRY_DELAY } else { self.recovery };
             self.due = Some(Time::from_ns(operation.time_ns) + pause);
         }
     }
@@ -227,7 +243,12 @@ impl Client for Launcher {
         if let Some(hold) = intervention.hold.as_ref().and_then(Hold::period) {
             timeout = timeout.saturating_add(hold.end.saturating_sub(hold.start));
         }
+        let prestart = (is_run && options.reads_case && request.only.is_some())
+            .then(|| Prestart { results: options.results.clone() });
         Box::pin(async move {
+            if let Some(prestart) = prestart {
+                connection.announce(&prestart, HEAD_START).await;
+            }
             let (rpc, body) = if is_run {
                 (&RUN_CASES, json!({ "cases": request }))
             } else {

@@ -125,8 +125,8 @@ pub use glomers_lockstep::call_log::LoggedCall;
 pub use glomers_lockstep::frames::{Frame, keep_shared_callers};
 pub use glomers_lockstep::host::Miss;
 pub use glomers_lockstep::{
-    HAS_SUPERVISOR, SyncMode, bind_worker_thread, cache, data_files, exec_filter, folders, neighbors,
-    plain_path, share_counter_trap, stalls, used_files,
+    HAS_SUPERVISOR, SyncMode, bind_worker_thread, cache, data_files, exec_filter, folders,
+    neighbors, plain_path, share_counter_trap, stalls, used_files,
 };
 pub use ids::{HostIndex, HostRole};
 pub use in_process::{BAD_ARGUMENTS, InProcess};

@@ -6,6 +6,7 @@ use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 use std::{env, io, mem};
 
+use glomers_lockstep::cache::Cache;
 use glomers_lockstep::exec_filter::ExecFilter;
 use glomers_lockstep::folders::{Checkout, Folders};
 use glomers_lockstep::host::Features;
@@ -30,7 +31,6 @@ use crate::program::{ExitStatus, HostSpec, SpawnError, StepOutcome, SteppedProgr
 use crate::secrets::Secrets;
 use crate::stuck_thread::StuckThread;
 use crate::violation::ViolationKind;
-use glomers_lockstep::cache::Cache;
 
 /// Variables that nodes don't inherit. They describe where and how this program was started, and
 /// would make runs from different directories or shells differ.

@@ -21,7 +21,9 @@ pub(super) fn run(
 ) -> Result<ExitStatus, CliError> {
     if !sources.has("no-cache") {
         let jobs = sources.value("jobs").and_then(|jobs| jobs.parse().ok());
-        caches::open(jobs.or_else(|| thread::available_parallelism().ok()).unwrap_or(NonZero::<usize>::MIN));
+        caches::open(
+            jobs.or_else(|| thread::available_parallelism().ok()).unwrap_or(NonZero::<usize>::MIN),
+        );
     }
     let result = command.run(sources);
     let usage = caches::close();

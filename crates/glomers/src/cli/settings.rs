@@ -14,7 +14,7 @@ use glomers_store::run_directory::manifest::NodeProgram;
 use super::args::plan::PlanArguments;
 use super::args::program::ProgramArguments;
 use super::args::store::StoreArgument;
-use super::args::{ConfigArguments, ModeArgument, Sources};
+use super::args::{CacheArgument, ConfigArguments, ModeArgument, Sources};
 use super::cluster;
 use super::cluster::has_secrets;
 use super::error::CliError;
@@ -22,7 +22,6 @@ use super::terminal::output;
 use super::terminal::progress::Terminal;
 use crate::execution::seeds::UnstoredRun;
 use crate::execution::{self, Hooks, Report, Request, virtual_run};
-use super::args::CacheArgument;
 
 /// The settings that all runs of a command share.
 #[derive(Debug, Clone)]

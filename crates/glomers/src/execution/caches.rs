@@ -120,7 +120,9 @@ impl Disks {
 
     pub(crate) fn path(&self) -> &Path {
         match self.0.as_ref().expect("it is taken only when this is dropped") {
-            Place::Own(directory) | Place::OfThread(Workplace { directory, .. }) => directory.path(),
+            Place::Own(directory) | Place::OfThread(Workplace { directory, .. }) => {
+                directory.path()
+            }
         }
     }
 

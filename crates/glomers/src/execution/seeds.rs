@@ -3,7 +3,6 @@
 
 pub(crate) mod real_time;
 
-
 use std::fs;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
@@ -12,9 +11,8 @@ use std::time::Duration;
 use glomers_plan::Plan;
 use glomers_platform::clock::Stopwatch;
 use glomers_platform::scratch::Scratch;
-
 use glomers_run::{CheckedPlan, Event, RunError};
-use glomers_search::executor::{ExecuteError, Executor, Job, Nodes};
+use glomers_search::executor::{ExecuteError, Executor, Hosted, Job, Nodes};
 use glomers_search::judge::{Run, judge_replay};
 use glomers_search::sweep::SeedResult;
 use glomers_search::sweep::backlog::Backlog;
@@ -25,11 +23,10 @@ use glomers_store::run_directory::{StoreError, files, stacks, timeline};
 use glomers_verdict::Conclusion;
 use glomers_world::{ClockKind, Journal};
 
-use super::history::HistoryFollower;
-use super::{Concluded, Report, Request, TestError, leftovers, virtual_run};
 use super::caches::{self, Disks};
+use super::history::HistoryFollower;
 use super::virtual_run::ProgramNodes;
-use glomers_search::executor::Hosted;
+use super::{Concluded, Report, Request, TestError, leftovers, virtual_run};
 
 /// Like [`Campaign::run`], but `see` also gets the run of each seed whose result `is_wanted`.
 /// `executor` must host `program`.

@@ -1,6 +1,5 @@
 //! Hosts a node's program in a run. Searches have thousands of runs, so theirs leave no directory.
 
-
 use std::io;
 use std::num::NonZero;
 use std::path::{Path, PathBuf};

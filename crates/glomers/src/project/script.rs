@@ -35,7 +35,7 @@ impl Scripts {
 }
 
 /// Replaces the slots of a script, but none that a replacement contains.
-fn fill(script: &str, slots: &[(&str, String)]) -> String {
+pub(super) fn fill(script: &str, slots: &[(&str, String)]) -> String {
     let mut filled = String::new();
     let mut rest = script;
     let next = |rest: &str| slots.iter().filter_map(|it| Some((rest.find(it.0)?, it))).min();

@@ -1,10 +1,12 @@
 //! A server or a task that the launcher has started, and the lines that it prints.
 
 use std::collections::VecDeque;
+use std::env;
 use std::io::{self, BufRead, PipeReader, Read, Write};
 use std::net::TcpStream;
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::process::CommandExt;
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
@@ -14,7 +16,7 @@ use nix::unistd::Pid;
 use super::cases::Reader;
 use super::records::Records;
 use crate::host::clock::time_of_day;
-use crate::{Announcement, STATE, ServerCommand, UNPRIVILEGED_ID};
+use crate::{Announcement, POSTGRES_STATE, STATE, ServerCommand, UNPRIVILEGED_ID};
 
 /// The capacity of each server's pipe. A server that fills its pipe has to wait for the launcher.
 const PIPE_BYTES: i32 = 1 << 20;
@@ -39,15 +41,19 @@ pub(super) struct Process {
 }
 
 impl Process {
-    pub(super) fn start(command: ServerCommand, is_root: bool) -> io::Result<Self> {
+    pub(super) fn start(command: ServerCommand, is_root: bool, stdin: Stdio) -> io::Result<Self> {
         let (output, input) = io::pipe()?;
         fcntl(&output, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
         // The system may limit the size. The supervisor reports it if that affects the run.
         let _ = fcntl(&output, FcntlArg::F_SETPIPE_SZ(PIPE_BYTES));
-        let mut process = Command::new(&command.program);
+        let is_own = command.program == Path::new(POSTGRES_STATE);
+        let mut process =
+            Command::new(if is_own { env::current_exe()? } else { command.program.clone() });
+        process.args(is_own.then_some(POSTGRES_STATE));
         process.args(&command.arguments).envs(command.variables.iter().cloned());
-        process.stdin(Stdio::null()).stdout(input.try_clone()?).stderr(input);
-        if is_root && command.is_unprivileged {
+        process.stdin(stdin).stdout(input.try_clone()?).stderr(input);
+        // Another user may not reach the folder in which Glomers is installed.
+        if is_root && command.is_unprivileged && !is_own {
             process.uid(UNPRIVILEGED_ID).gid(UNPRIVILEGED_ID);
         }
         if let Some(directory) = &command.directory {

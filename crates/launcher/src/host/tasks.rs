@@ -1,24 +1,27 @@
 //! Runs a task for each message on stdin, and reports how it ended.
 
+use std::collections::VecDeque;
 use std::io::{self, BufRead, Stdin, Write};
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::process::ExitStatusExt;
+use std::process::Stdio;
 use std::time::{Duration, Instant};
 
-use glomers_protocol::{ErrorCode, RpcError};
+use glomers_protocol::{Body, ErrorCode, RpcError};
 use glomers_text::span::Span;
 use glomers_world::ExitStatus;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::cases::{self, Reader, Reports};
 use super::process::{Process, log};
 use super::{clock, failure, stacks};
 use crate::{
-    Announcement, CASE, CHECK, CaseRequest, CaseStatus, FailureStack, RUN, ServerCommand, SuiteEnd,
-    SuiteReport, TERMINATE,
+    Announcement, CASE, CHECK, CasePlaceholder, CaseRequest, CaseStatus, FailureStack, Prestart,
+    RUN, ServerCommand, SuiteEnd, SuiteReport, TERMINATE,
 };
 
 /// The tasks of a host.
@@ -30,6 +33,8 @@ pub(super) struct Tasks {
     /// The incomplete line at the end of the input.
     line: Vec<u8>,
     running: Vec<Execution>,
+    /// The executions that wait for the name of their case, oldest first.
+    prestarted: VecDeque<io::Result<Execution>>,
 }
 
 struct Execution {
@@ -48,7 +53,8 @@ impl Tasks {
         if let Some(input) = &input {
             fcntl(input, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
         }
-        Ok(Self { commands, is_root, input, line: Vec::new(), running: Vec::new() })
+        let (line, running, prestarted) = Default::default();
+        Ok(Self { commands, is_root, input, line, running, prestarted })
     }
 
     /// The files to wait for.
@@ -78,6 +84,8 @@ impl Tasks {
                     let request: Value = serde_json::from_slice(&std::mem::take(&mut self.line))?;
                     if request["body"]["type"] == TERMINATE {
                         must_terminate = true;
+                    } else if request["body"]["type"] == Prestart::TYPE {
+                        self.prestart(Prestart::deserialize(&request["body"])?)?;
                     } else {
                         self.start(request)?;
                     }
@@ -89,40 +97,84 @@ impl Tasks {
         Ok(must_terminate)
     }
 
+    fn command(&self, name: &str) -> io::Result<&ServerCommand> {
+        let command = self.commands.iter().find(|command| command.name == name);
+        command.ok_or_else(|| io::Error::other(format!("there is no task {name:?}")))
+    }
+
+    fn prestart(&mut self, Prestart { results }: Prestart) -> io::Result<()> {
+        let mut command = ServerCommand { name: RUN.to_owned(), ..self.command(CASE)?.clone() };
+        for argument in &mut command.arguments {
+            *argument = argument.replace(CasePlaceholder::STDIN, "-");
+        }
+        let reader = Reader::new(&command, results);
+        let execution = Execution::start(command, Some(reader), self.is_root, Stdio::piped());
+        self.prestarted.push_back(execution);
+        Ok(())
+    }
+
     fn start(&mut self, request: Value) -> io::Result<()> {
-        let command = self.commands.iter().find(|command| request["body"]["type"] == command.name);
-        let command = command.ok_or_else(|| io::Error::other(format!("no task for {request}")))?;
+        let command = self.command(request["body"]["type"].as_str().unwrap_or_default())?.clone();
         let wanted: Option<CaseRequest> = serde_json::from_value(request["body"]["cases"].clone())?;
         let CaseRequest { only, results, timeout_ms } = wanted.clone().unwrap_or_default();
-        let single = self.commands.iter().find(|command| command.name == CASE).zip(only);
-        let single = single.and_then(|(single, case)| {
-            let explain = |reason: &String| {
-                let text = format!("running the whole suite instead of {case:?}, because {reason}");
-                log(format!("[{}] {text}\n", command.name).as_bytes());
-            };
-            cases::select(single, &case, results.is_some()).inspect_err(explain).ok()
-        });
-        let mut chosen = single.unwrap_or_else(|| command.clone());
-        chosen.name.clone_from(&command.name);
-        chosen.timeout = timeout_ms.map(Duration::from_millis).or(command.timeout);
-        let reader = wanted.map(|_| Reader::new(command, results));
-        match Process::start(chosen, self.is_root) {
-            Ok(mut process) => {
-                process.cases = reader;
-                self.running.push(Execution { request, process, start: clock::now() });
-                Ok(())
+        let prestarted = only.as_ref().and_then(|case| Some((self.prestarted.pop_front()?, case)));
+        let may_have_ended = prestarted.is_some();
+        let started = match prestarted {
+            Some((execution, case)) => execution.map(|execution| execution.with_input(case)),
+            None => {
+                let single = only.and_then(|case| self.select(&case, results.is_some()));
+                let chosen = single.unwrap_or_else(|| command.clone());
+                let reader = wanted.map(|_| Reader::new(&command, results));
+                Execution::start(chosen, reader, self.is_root, Stdio::null())
             }
+        };
+        let mut execution = match started {
+            Ok(execution) => Execution { request, ..execution },
             Err(error) => {
                 let text = format!("could not execute {}: {error}", command.program.display());
                 log(format!("[{}] {text}\n", command.name).as_bytes());
                 let error = RpcError::new(ErrorCode::ABORT, text);
-                report(&request, &command.name, Some(error), None, &[])
+                return report(&request, &command.name, Some(error), None, &[]);
             }
+        };
+        execution.process.command.timeout =
+            timeout_ms.map(Duration::from_millis).or(command.timeout);
+        if !(may_have_ended && execution.advance(true)?) {
+            self.running.push(execution);
         }
+        Ok(())
+    }
+
+    /// The command that runs only this case in place of [`RUN`], if there is one.
+    fn select(&self, case: &str, is_from_xml: bool) -> Option<ServerCommand> {
+        let explain = |reason: &String| {
+            let text = format!("running the whole suite instead of {case:?}, because {reason}");
+            log(format!("[{RUN}] {text}\n").as_bytes());
+        };
+        let selected = cases::select(self.command(CASE).ok()?, case, is_from_xml);
+        Some(ServerCommand { name: RUN.to_owned(), ..selected.inspect_err(explain).ok()? })
     }
 }
 
 impl Execution {
+    /// It has no request yet.
+    fn start(
+        command: ServerCommand,
+        cases: Option<Reader>,
+        is_root: bool,
+        stdin: Stdio,
+    ) -> io::Result<Self> {
+        let mut process = Process::start(command, is_root, stdin)?;
+        process.cases = cases;
+        Ok(Self { request: Value::Null, process, start: clock::now() })
+    }
+
+    /// Gives it all of its standard input. It may have ended without reading that.
+    fn with_input(mut self, text: &str) -> Self {
+        let _ = self.process.child.stdin.take().map(|mut stdin| stdin.write_all(text.as_bytes()));
+        self
+    }
+
     fn timeout(&self) -> Duration {
         self.process.command.timeout.unwrap_or_default()
     }

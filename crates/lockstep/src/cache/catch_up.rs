@@ -15,6 +15,8 @@ use crate::program::Program;
 
 /// A template is made only after steps that have taken this many times as long as it will.
 const STEPS_PER_FREEZE: u32 = 2;
+/// The first run of some steps may be their only one, so they must have taken this much longer.
+const NEW_STEPS_FACTOR: u32 = 4;
 /// What a program's first template is assumed to take, and the least that any does.
 const MIN_FREEZING: Duration = Duration::from_millis(10);
 /// Each refusal in a row doubles the steps until the next attempt, up to this many times.
@@ -32,7 +34,11 @@ pub(super) const DIFFERS: &str = "it has replied differently to the same input";
 /// The calls of a branch that a program has yet to get.
 type Stretch = (Rc<Branch>, Range<usize>);
 
-pub(super) fn restore(cache: &Cache, program: &Program, target: &Position) -> Result<Tree, Failure> {
+pub(super) fn restore(
+    cache: &Cache,
+    program: &Program,
+    target: &Position,
+) -> Result<Tree, Failure> {
     let store = &mut *cache.store.borrow_mut();
     let (mut tree, stretches) = begin(cache, store, program, target)?;
     let origin = &target.branch.origin;
@@ -50,7 +56,8 @@ pub(super) fn restore(cache: &Cache, program: &Program, target: &Position) -> Re
             let stopwatch = Stopwatch::start();
             repeat(&mut tree, entry)?;
             cache.ledger.update(|usage| usage.repeated += stopwatch.elapsed());
-            (left, unsaved, untried) = (left - entry.cost, unsaved + entry.cost, untried + entry.cost);
+            (left, unsaved, untried) =
+                (left - entry.cost, unsaved + entry.cost, untried + entry.cost);
             // Each template halves the way to the target, near which later runs tend to differ.
             if entry.is_step() && unsaved >= left && untried >= price(origin) && !store.is_full() {
                 untried = Duration::ZERO;
@@ -65,6 +72,17 @@ pub(super) fn restore(cache: &Cache, program: &Program, target: &Position) -> Re
     Ok(tree)
 }
 
+/// Tries to make a template of a program whose new steps have taken long enough. Returns whether it
+/// has tried.
+pub(super) fn save(cache: &Cache, tree: &Tree, position: &Position, unsaved: Duration) -> bool {
+    let (store, Position { branch, index }) = (&mut *cache.store.borrow_mut(), position);
+    let is_due = unsaved >= price(&branch.origin) * NEW_STEPS_FACTOR && !store.is_full();
+    if is_due && let Some(template) = freeze(cache, store, tree, &branch.origin) {
+        store.add_template(branch, *index, template);
+    }
+    is_due
+}
+
 /// The program at the last template from which it can be copied, or else at its start.
 fn begin(
     cache: &Cache,
@@ -74,6 +92,10 @@ fn begin(
 ) -> Result<(Tree, Vec<Stretch>), Failure> {
     let files = &target.branch.origin.files;
     store.unshelve(&files.roots);
+    for Position { branch, index } in target.ancestry() {
+        let templates = branch.templates.borrow();
+        templates.range(..=index).for_each(|(_, kept)| kept.used_in.set(Some(store.run)));
+    }
     let mut stretches = Vec::new();
     for Position { branch, index } in target.ancestry() {
         let mut templates = branch.templates.borrow_mut();
@@ -84,7 +106,7 @@ fn begin(
             match copy {
                 Ok(tree) => {
                     cache.ledger.update(|usage| usage.copies += 1);
-                    kept.used_in.set(store.run);
+
                     stretches.insert(0, (Rc::clone(branch), start..*index));
                     return Ok((tree, stretches));
                 }
@@ -97,7 +119,8 @@ fn begin(
         }
         stretches.insert(0, (Rc::clone(branch), 0..*index));
     }
-    let flaw = |error: &dyn ToString| Failure::Flaw(format!("it can't start: {}", error.to_string()));
+    let flaw =
+        |error: &dyn ToString| Failure::Flaw(format!("it can't start: {}", error.to_string()));
     store.folder.write(files).map_err(|refusal| flaw(&refusal))?;
     cache.ledger.update(|usage| usage.boots += 1);
     Ok((Tree::start(program).map_err(|error| flaw(&error))?, stretches))

@@ -26,6 +26,8 @@ impl Player {
         match *self {}
     }
 
+    pub(crate) fn prepare(&mut self, _: &Call<'_>, _: &Tree) {}
+
     pub(crate) fn measure<T>(&self, _: impl FnOnce() -> T) -> (T, Duration) {
         match *self {}
     }

@@ -28,6 +28,8 @@ pub(crate) struct Player {
     is_lost: Cell<bool>,
     /// The time of its calls that no tape had.
     new: Duration,
+    /// The part of that since its last template.
+    unsaved: Duration,
 }
 
 /// A program's player, the program itself unless its tape replies, and its view.
@@ -51,6 +53,7 @@ impl Player {
             file_creations: None,
             is_lost: Cell::new(false),
             new: Duration::ZERO,
+            unsaved: Duration::ZERO,
         };
         Some(player.begin(files))
     }
@@ -70,6 +73,7 @@ impl Player {
             store.unshelve(&files.roots);
             store.folder.write(files).map_err(not_written)?;
         }
+
         let tree = Tree::start(&self.program)?;
         self.cache.ledger.update(|usage| usage.boots += 1);
         let view = View::default().updated(&tree);
@@ -110,6 +114,15 @@ impl Player {
         Some(reply)
     }
 
+    /// Call it before each call that the running program gets. After much new work, such as its
+    /// start, it makes a template before the next input. Later runs may differ only from there on.
+    pub(crate) fn prepare(&mut self, call: &Call<'_>, tree: &Tree) {
+        let Some(position) = self.position.as_ref().filter(|_| call.is_input()) else { return };
+        if catch_up::save(&self.cache, tree, position, self.unsaved) {
+            self.unsaved = Duration::ZERO;
+        }
+    }
+
     /// Returns the result of a call and its real time.
     pub(crate) fn measure<T>(&self, call: impl FnOnce() -> T) -> (T, Duration) {
         let stopwatch = Stopwatch::start();
@@ -148,7 +161,7 @@ impl Player {
             self.cache.ledger.update(|usage| usage.repeated += cost);
             return self.move_to(next);
         }
-        self.new += cost;
+        (self.new, self.unsaved) = (self.new + cost, self.unsaved + cost);
         let last = position.entry().map(|entry| Rc::clone(&entry.view));
         let view = last.filter(|last| **last == *view).unwrap_or_else(|| Rc::new(view.clone()));
         if !position.is_at_end() {
@@ -207,8 +220,8 @@ impl Player {
 
     /// Whether the last step would be the same in any run, and has told the caller everything.
     fn is_repeatable(&mut self, tree: &Tree, view: &View) -> bool {
-        let has_created = std::mem::replace(&mut self.file_creations, view.file_creations)
-            != view.file_creations;
+        let has_created =
+            std::mem::replace(&mut self.file_creations, view.file_creations) != view.file_creations;
         if has_created && tree.has_append_only_file() {
             self.cache.refuse(&self.program, &"it reports assertions through a file");
             return false;

@@ -50,7 +50,8 @@ impl Store {
     /// The beginning of the tapes of a program that starts with these files.
     pub(super) fn find(&self, program: &Program, files: &Rc<Files>) -> Option<Position> {
         let mut roots = self.branches.iter().filter(|branch| branch.parent.is_none());
-        let root = roots.find(|it| it.origin.program.is_like(program) && it.origin.files == *files)?;
+        let root =
+            roots.find(|it| it.origin.program.is_like(program) && it.origin.files == *files)?;
         root.used_in.set(self.run);
         Some(Position { branch: Rc::clone(root), index: 0 })
     }
@@ -69,7 +70,12 @@ impl Store {
     pub(super) fn add_template(&mut self, branch: &Branch, index: usize, template: Template) {
         let bytes = template.added_bytes();
         self.template_bytes += bytes;
-        let kept = KeptTemplate { template, used_in: Cell::new(self.run), bytes: Cell::new(bytes) };
+        let kept = KeptTemplate {
+            template,
+            made_in: self.run,
+            used_in: Cell::new(None),
+            bytes: Cell::new(bytes),
+        };
         branch.templates.borrow_mut().insert(index, Rc::new(kept));
     }
 
@@ -120,13 +126,14 @@ impl Store {
         let mut excess = bytes.saturating_sub(self.tape_limit());
         while excess > 0 {
             // A run that uses a branch also uses its parent, so the newest of these has no child.
-            let ages = self.branches.iter().enumerate().map(|(at, it)| (it.used_in.get(), Reverse(at)));
+            let ages =
+                self.branches.iter().enumerate().map(|(at, it)| (it.used_in.get(), Reverse(at)));
             let Some((_, Reverse(index))) = ages.min() else { break };
             excess = excess.saturating_sub(self.branches.remove(index).bytes.get());
         }
     }
 
-    /// Templates share pages, so removing one makes the others larger.
+    /// Those that no run has used go first. They share pages, so removing one makes others larger.
     fn limit_templates(&mut self) {
         while self.is_full() {
             let mut all = Vec::new();
@@ -135,7 +142,7 @@ impl Store {
                 for (&index, kept) in branch.templates.borrow().iter() {
                     kept.bytes.set(kept.template.measure_bytes());
                     self.template_bytes += kept.bytes.get();
-                    all.push((kept.used_in.get(), Rc::clone(branch), index));
+                    all.push(((kept.used_in.get(), kept.made_in), Rc::clone(branch), index));
                 }
             }
             self.folder.free_unused();
@@ -148,7 +155,7 @@ impl Store {
                 return self.folder.free_unused();
             }
             // Measuring is slow, so this makes room for some more.
-            all.sort_by_key(|(used_in, ..)| *used_in);
+            all.sort_by_key(|(uses, ..)| *uses);
             for (_, branch, index) in &all[..all.len().div_ceil(4)] {
                 branch.templates.borrow_mut().remove(index);
             }

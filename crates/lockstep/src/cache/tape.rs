@@ -50,7 +50,9 @@ pub(super) struct Entry {
 
 pub(super) struct KeptTemplate {
     pub(super) template: Template,
-    pub(super) used_in: Cell<u64>,
+    pub(super) made_in: u64,
+    /// The last run that has copied it, or a template after it.
+    pub(super) used_in: Cell<Option<u64>>,
     pub(super) bytes: Cell<usize>,
 }
 
@@ -89,7 +91,8 @@ impl Position {
 
     /// The last call. `None` before the first.
     pub(super) fn entry(&self) -> Option<Ref<'_, Entry>> {
-        Ref::filter_map(self.branch.entries.borrow(), |all| all.get(self.index.checked_sub(1)?)).ok()
+        Ref::filter_map(self.branch.entries.borrow(), |all| all.get(self.index.checked_sub(1)?))
+            .ok()
     }
 
     /// Moves to a new branch, which is empty.

@@ -4,13 +4,20 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use super::Process;
-use crate::data_files::{DiscardedFile, RecoveredFile};
 use crate::calls::Call;
+use crate::data_files::{DiscardedFile, RecoveredFile};
 #[cfg(supervisor)]
 use crate::imp::Tree;
 
 impl Process {
-    /// The files that it has recovered so far, in no particular order.
+    /// Makes its files look as if it had done all its changes at its start. Its next start then
+    /// depends only on what it has written, and not on when.
+    pub fn backdate_files(&mut self) {
+        #[cfg(supervisor)]
+        self.leave_tape(Tree::backdate_files);
+    }
+
+    /// The files that it has recovered so far, in the order of their paths.
     pub fn recovered_files(&self) -> Vec<RecoveredFile> {
         #[cfg(supervisor)]
         return self.ask(Tree::recovered_files);
@@ -18,7 +25,7 @@ impl Process {
         Vec::new()
     }
 
-    /// The files that it has discarded so far. This looks at each of its files.
+    /// The files that it has discarded so far, in the same order. This looks at each of its files.
     pub fn discarded_files(&self) -> Vec<DiscardedFile> {
         #[cfg(supervisor)]
         return self.ask(Tree::discarded_files);

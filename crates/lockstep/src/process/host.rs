@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::Process;
+use crate::calls::{Call, Reply};
 use crate::host::Miss;
-use crate::net::ConnectionId;
 #[cfg(supervisor)]
 use crate::imp::Tree;
-use crate::calls::{Call, Reply};
+use crate::net::ConnectionId;
 
 impl Process {
     /// Whether it has volumes. What another machine does in them is [news](Self::has_news).

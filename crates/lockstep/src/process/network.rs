@@ -1,14 +1,14 @@
 //! The caller's side of a program's simulated connections and datagrams.
 
+use std::borrow::Cow;
 use std::net::SocketAddrV4;
 
 use super::Process;
+use crate::calls::{Call, Reply};
+use crate::imp::Tree;
 use crate::net::{
     Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, ServedPorts, SocketEvent,
 };
-use std::borrow::Cow;
-use crate::calls::{Call, Reply};
-use crate::imp::Tree;
 
 /// The sockets of a program that has a [network](crate::net).
 ///

@@ -1,15 +1,20 @@
 //! The [stalls](crate::stalls) of a program. Without a supervisor there are none.
 
-use super::Process;
-use crate::stalls::{Restriction, Search, Site, Stall, StallId};
 #[cfg(supervisor)]
 use std::mem::take;
+
+use super::Process;
+use crate::stalls::{Restriction, Search, Site, Stall, StallId};
 
 impl Process {
     /// The new calls of a [`Search::Census`], each with the number of equal ones before it.
     pub fn take_census(&mut self) -> Vec<(String, u32)> {
         #[cfg(supervisor)]
-        return self.tree.get_mut().map(|it| take(&mut it.stalls.changes.census)).unwrap_or_default();
+        return self
+            .tree
+            .get_mut()
+            .map(|it| take(&mut it.stalls.changes.census))
+            .unwrap_or_default();
         #[cfg(not(supervisor))]
         Vec::new()
     }

@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::net::Ipv4Addr;
+use std::num::NonZero;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
@@ -9,17 +10,20 @@ use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 use std::{fmt, thread};
 
+use glomers_lockstep::cache::{Cache, Ledger};
 use glomers_lockstep::folders::{Folders, SystemFolders};
 use glomers_lockstep::fork_lock::spawn;
 use glomers_lockstep::net::Network;
-use glomers_lockstep::{Machine, Notice, Program};
+use glomers_lockstep::{Machine, Notice, Process, Program};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use tempfile::TempDir;
 
 use super::differences::Report;
 use crate::requirements::skip;
-use crate::support::{Run, SECOND_NS, differences, is_root, named_like_the_test, try_run_until};
+use crate::support::{
+    Run, SECOND_NS, differences, drive, is_root, named_like_the_test, try_run_until,
+};
 
 /// No case takes nearly as long on the kernel, even on a busy machine.
 const KERNEL_LIMIT: Duration = Duration::from_secs(30);
@@ -49,7 +53,7 @@ pub(super) struct Case {
 pub(super) struct Trial {
     pub(super) setup: Setup,
     pub(super) seed: u64,
-    /// Whether to check that further runs are identical, despite nudges and a log of calls.
+    /// Whether to check that further runs are identical, despite nudges, copies and a log of calls.
     pub(super) is_repeated: bool,
 }
 
@@ -192,6 +196,16 @@ impl Case {
             return Ok(());
         }
         require_same(&first, &run(program().random_nudges())?, "with random nudges")?;
+        if setup.has_machine && setup.has_network {
+            let cache = Cache::testing(NonZero::<u64>::MIN, Ledger::default());
+            let process = Process::start_host(&program(), None, Some(&cache)).expect("it starts");
+            let copied = drive(process, &[], VIRTUAL_LIMIT_NS);
+            let flaw = cache.ledger().usage().flaw.unwrap_or_default();
+            let mut copied = copied.map_err(|error| format!("{error}: {flaw}\n"))?;
+            // It depends on when the kernel reuses the number of a file.
+            copied.counters.traps = first.counters.traps;
+            require_same(&first, &copied, "that is copied after each step")?;
+        }
         let mut logged = run(program().call_log(true))?;
         // A log needs further traps.
         logged.counters.traps = first.counters.traps;

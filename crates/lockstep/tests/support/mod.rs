@@ -80,7 +80,15 @@ pub(crate) fn try_run_until(
     inputs: &[(u64, &str)],
     limit_ns: u64,
 ) -> Result<Run, StepError> {
-    let mut process = Process::start(program).unwrap();
+    drive(Process::start(program).unwrap(), inputs, limit_ns)
+}
+
+/// Like `try_run_until`, for a program that has been started.
+pub(crate) fn drive(
+    mut process: Process,
+    inputs: &[(u64, &str)],
+    limit_ns: u64,
+) -> Result<Run, StepError> {
     let mut output = Output::default();
     let mut inputs = inputs.iter().copied().peekable();
     if inputs.peek().is_none() {

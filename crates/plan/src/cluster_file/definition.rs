@@ -52,6 +52,8 @@ pub struct Role {
     pub(crate) is_volatile: bool,
     /// Whether it is built in or has a `state`, and so runs during the test's [`MIGRATE`].
     pub is_store: bool,
+    /// Whether it has the key `builtin`.
+    pub is_built_in: bool,
     /// The indices of its hosts. The range may extend beyond the last node.
     pub hosts: Range<usize>,
     pub servers: Vec<Server>,
@@ -119,6 +121,8 @@ pub struct TestOptions {
     pub results: Option<String>,
     /// Whether it has the task `case`.
     pub selects_cases: bool,
+    /// Whether that task reads the name of its case from its standard input.
+    pub reads_case: bool,
     /// Whether `run` is executed only once in a run.
     pub runs_once: bool,
     /// The hosts that `localhost` prefers, if several listen on a port.

@@ -2,6 +2,7 @@
 //! of their own, which receive the requests and are never killed.
 
 use std::io;
+use std::time::Duration;
 
 use glomers_plan::cluster_file::definition::SETUP;
 use glomers_plan::cluster_file::varied::Assignment;
@@ -12,10 +13,13 @@ use serde::{Deserialize, Serialize};
 
 use super::host::State;
 use super::{Cluster, Hosting};
-use crate::servers::Servers;
+use crate::servers::{Servers, require_own_directory};
 
 /// The random faults that can choose the test or a client. They affect only its links.
 pub const LINK_FAULTS: [&str; 6] = ["asymmetric", "flaky", "one-way", "partition", "reset", "slow"];
+
+/// With [fixed starts](Plan::has_fixed_starts), a host restarts at a multiple of this.
+const RESTART_PERIOD: Duration = Duration::from_secs(1);
 
 /// Asks a launcher to run its `setup` command.
 #[derive(Serialize, Deserialize)]
@@ -44,6 +48,9 @@ impl Cluster {
         let mut options = TcpOptions::new(servers.hosts.clone());
         options.exempts_clients = plan.drivers().is_empty();
         servers.enable_tcp(options, world);
+        if plan.has_fixed_starts() {
+            world.set_restart_period(RESTART_PERIOD);
+        }
         self.real_servers = Some(servers);
         Ok(())
     }
@@ -81,6 +88,20 @@ impl Cluster {
                 _ => {}
             }
         }
+        Ok(())
+    }
+
+    /// Gives the next execution of the test a launcher of its own.
+    pub(crate) fn renew_test(&mut self, world: &mut World) -> Result<(), SpawnError> {
+        let Hosting::Lockstep(specification) = &self.hosting else { return Ok(()) };
+        let Some(index) = self.hosts.iter().position(|it| it.kind == Kind::Test) else {
+            return Ok(());
+        };
+        let Some(host) = self.running_host(world, index) else { return Ok(()) };
+        let spec = specification(&self.hosts[index].name, self.hosts[index].disk);
+        require_own_directory(&self.hosts[index].name, &spec)?;
+        world.renew_test_machine(host, &self.servers().prepare_host(index, spec)?)?;
+        self.startups.begin(world, host);
         Ok(())
     }
 

@@ -8,8 +8,9 @@ use glomers_world::{HostIndex, World};
 
 /// How many times the test's CPU limit a program gets while it starts.
 const CPU_LIMIT_FACTOR: u32 = 6;
-/// A restarted server gets this much more virtual time than the first start took.
-const RESTART_MARGIN: Duration = Duration::from_secs(1);
+/// A restarted server gets this much more virtual time than the first start took. It may begin a
+/// second late.
+const RESTART_MARGIN: Duration = Duration::from_secs(2);
 
 /// The hosts that are starting.
 #[derive(Debug, Default)]

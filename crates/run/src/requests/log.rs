@@ -26,6 +26,8 @@ pub struct Exchange {
     pub request: Entry,
     /// The receiver's port. Zero if the connection is older than the first operation.
     pub port: u16,
+    /// When its sender began to connect, if it is the first request on its connection.
+    pub connected_at: Option<Duration>,
     /// Its fingerprint, including a body that has a write of its own.
     pub digest: u64,
     pub arrived_at: Option<Duration>,
@@ -66,6 +68,8 @@ struct State {
 #[derive(Default)]
 struct Link {
     port: u16,
+    /// When it was opened, until it has had a request.
+    opened_at: Option<Duration>,
     /// The exchanges whose replies have not fully arrived.
     open: Vec<Open>,
     requests: Progress,
@@ -111,7 +115,8 @@ impl RequestLog {
         world.watch_connections(move |now, connection, event| {
             let mut state = of_connections.borrow_mut();
             if *event == ConnectionEvent::Opened && !state.is_stopped {
-                state.links.entry(connection.number).or_default().port = connection.port;
+                let link = state.links.entry(connection.number).or_default();
+                (link.port, link.opened_at) = (connection.port, Some(now.since(start)));
             }
             state.observe(now.since(start), connection.number, *event);
         });
@@ -163,6 +168,7 @@ impl State {
         let exchange = Exchange {
             request,
             port: link.port,
+            connected_at: link.opened_at.take(),
             digest,
             arrived_at: None,
             synced_at: None,

@@ -21,6 +21,7 @@ pub fn request(text: &str, second: u64) -> Exchange {
     let at = Duration::from_secs(second);
     Exchange {
         port: 7000,
+        connected_at: None,
         request: Entry {
             at,
             kind: PointKind::Request,

@@ -5,7 +5,7 @@ use std::net::SocketAddrV4;
 use std::path::{self, Path, PathBuf};
 use std::{env, fs};
 
-use glomers_launcher::{CASE, RUN, ServerCommand};
+use glomers_launcher::{CASE, POSTGRES_STATE, RUN, ServerCommand};
 use glomers_plan::ClusterFile;
 use glomers_plan::cluster_file::TEST;
 use glomers_plan::cluster_file::definition::{
@@ -157,6 +157,9 @@ fn resolve(
 /// Finds a program. A name with a slash is relative to `here`. Links are not resolved, because some
 /// programs behave according to the name by which they are called.
 fn find(name: &str, here: &Path, search_path: &OsStr) -> Result<PathBuf, String> {
+    if name == POSTGRES_STATE {
+        return Ok(name.into());
+    }
     let beside = here.join(name.strip_prefix("./").unwrap_or(name));
     let program = if name.contains('/') {
         match fs::metadata(&beside) {

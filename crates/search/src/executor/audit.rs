@@ -1,6 +1,6 @@
 //! Repeats runs from a boot, to check that a [cache](glomers_world::cache) has not changed them.
 
-
+use glomers_run::account::Account;
 use glomers_verdict::Conclusion;
 use glomers_world::cache::Ledger;
 
@@ -28,7 +28,9 @@ impl Executor<'_> {
         let booted = self.run_from_boot(job)?;
         let Conclusion { trace_hash, facts, .. } = &booted.conclusion;
         ledger.count_audit();
-        if *trace_hash != cached.trace_hash || facts.account != cached.facts.account {
+        if *trace_hash != cached.trace_hash
+            || without_logs(&facts.account) != without_logs(&cached.facts.account)
+        {
             ledger.spoil("a run has differed from its repetition from a boot".to_owned());
         }
         check(ledger).map(|()| booted)
@@ -37,4 +39,9 @@ impl Executor<'_> {
 
 pub(super) fn check(ledger: &Ledger) -> Result<(), ExecuteError> {
     if ledger.is_spoiled() { Err(ExecuteError::SpoiledCache) } else { Ok(()) }
+}
+
+/// Each run has its logs in another directory.
+fn without_logs(account: &Account) -> Account {
+    Account { logs: Vec::new(), ..account.clone() }
 }

@@ -59,7 +59,7 @@ pub(crate) fn trials(
 
         for (rank, (action, is_possible)) in RANKS.into_iter().zip(actions).take(count) {
             if is_possible {
-                let trial = ranking.trial(point, action);
+                let trial = ranking.trial(point, action, dest);
                 ranked.push(((trial.pass, rank + ranking.penalty(point, &trial)), trial));
             }
         }
@@ -128,8 +128,9 @@ impl<'a> Ranking<'a> {
         }
     }
 
-    fn trial(&mut self, point: &Point, action: Action) -> Trial {
+    fn trial(&mut self, point: &Point, action: Action, dest: &PlannedHost) -> Trial {
         let is_lost_request = action == Action::LoseRequest;
+        let tests_built_in = action == Action::CutPower && dest.is_built_in;
         let mut trial = Trial::new(action, Some(point), self.survey.duration);
         trial.loses_retries = is_lost_request && loses_retries(self.survey, point);
 
@@ -138,7 +139,9 @@ impl<'a> Ranking<'a> {
         let write = (point.to_string(), point.context.after.clone());
         let is_first = is_write && self.covered.insert(write);
         let leads_to_write = point.causes_sync && point.after_kill_of.is_none();
-        if self.may_be_fixture(point) {
+        if !is_first && (point.context.repetition > 0 || tests_built_in) {
+            trial.pass = Pass::Last;
+        } else if self.may_be_fixture(point) {
             trial.pass = if is_first { Pass::Likely } else { Pass::Rest };
         } else if is_first {
             trial.pass = Pass::First;
@@ -180,8 +183,7 @@ impl<'a> Ranking<'a> {
 
     /// If the sender ignores the error of such a read, it may write the wrong value.
     fn may_feed_write(&self, point: &Point) -> bool {
-        point.context.repetition == 0
-            && !point.context.is_routine
+        !point.context.is_routine
             && point.after_kill_of.is_none()
             && self.writing_work.contains(&work_of(point))
     }

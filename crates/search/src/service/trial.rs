@@ -58,6 +58,8 @@ pub(crate) enum Pass {
     /// an overlap that has failed.
     Likely,
     Rest,
+    /// The faults at a point that another case has had, and power failures of a built-in server.
+    Last,
 }
 
 #[derive(Debug, Clone, PartialEq)]

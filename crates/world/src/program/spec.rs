@@ -4,10 +4,10 @@ use std::io;
 use std::path::PathBuf;
 
 use glomers_lockstep::StartError;
+use glomers_lockstep::cache::InitialFiles;
 use glomers_lockstep::folders::Folders;
 use glomers_node::{NodeId, Random};
 use thiserror::Error;
-use glomers_lockstep::cache::InitialFiles;
 
 /// How a node's process is started.
 ///

@@ -53,6 +53,10 @@ pub(crate) struct Programs {
     may_have_news: bool,
     /// The earliest time at which the next program may start.
     next_start: Time,
+    /// A program that has run before starts at a multiple of this.
+    restart_period: Option<Duration>,
+    /// How often a program has been [renewed](World::renew_test_machine).
+    renewals: usize,
     /// The machine of the programs that start next.
     pub(crate) machine: MachineModel,
     pub(crate) surroundings: Surroundings,
@@ -108,7 +112,64 @@ impl World {
         purpose: Purpose,
     ) -> Result<HostIndex, SpawnError> {
         self.check_start(&id, ClockKind::Virtual)?;
-        let starts = self.network.count_named(&id);
+        let launch = self.launch_of(&id, self.network.count_named(&id), kill_loss, purpose)?;
+        let program = start_in_lockstep(&id, spec, &launch)?;
+        let host = self.add_stepped(id, program)?;
+        self.attach(host, &launch);
+        Ok(host)
+    }
+
+    /// Replaces the launcher of a test by a new one, with other random numbers. Its host keeps its
+    /// files, and the run has no record of the change. The next execution then does not depend on
+    /// the memory of the last one. Does nothing if the test has left a process behind.
+    ///
+    /// # Errors
+    /// If the program can't be started.
+    pub fn renew_test_machine(
+        &mut self,
+        host: HostIndex,
+        spec: &HostSpec,
+    ) -> Result<(), SpawnError> {
+        let process = self.hosts[host.slot()].lockstep_mut();
+        let Some(process) = process.filter(|it| it.process_count() == 1) else { return Ok(()) };
+        process.backdate_files();
+        self.end_program(host);
+        self.collect_reports(host);
+        self.with_transport(|stack| stack.detach(host, false));
+        self.hosts[host.slot()] = Host::Gone;
+        self.programs.renewals += 1;
+        let id = self.id(host).clone();
+        let launch =
+            self.launch_of(&id, self.programs.renewals, CrashLoss::Nothing, Purpose::Test)?;
+        let engine = Engine::Stepped(start_in_lockstep(&id, spec, &launch)?);
+        self.hosts[host.slot()] =
+            Host::Program(Box::new(Program::new(engine, self.options.limits)));
+        self.mark_ready(host);
+        self.attach(host, &launch);
+        Ok(())
+    }
+
+    /// Delays each later restart of a machine to a multiple of this period. Runs that differ in the
+    /// time of a kill then share the restart.
+    pub fn set_restart_period(&mut self, period: Duration) {
+        self.programs.restart_period = Some(period);
+    }
+
+    fn attach(&mut self, host: HostIndex, launch: &Launch) {
+        if let Some(program) = self.hosts[host.slot()].program_mut() {
+            program.starts_at = launch.starts_at;
+        }
+        self.with_transport(|stack| stack.attach(host, is_power_failure(launch.kill_loss)));
+    }
+
+    /// How to start a program that has had `starts` starts.
+    fn launch_of(
+        &mut self,
+        id: &NodeId,
+        starts: usize,
+        kill_loss: CrashLoss,
+        purpose: Purpose,
+    ) -> Result<Launch, SpawnError> {
         let seed = self.random(&format!("lockstep {id}, start {starts}")).next_u64();
         let surroundings = self.programs.surroundings.clone();
         let seed = match purpose {
@@ -116,14 +177,14 @@ impl World {
             _ => seed.wrapping_add(surroundings.seed_offset),
         };
         let (starts_at, clock_offset_ns) = if self.options.staggers_starts {
-            let starts_at = self.staggered_start(&id, starts);
+            let starts_at = self.staggered_start(id, starts, purpose);
             (starts_at, Some(self.random("clock offset").below(MAX_CLOCK_OFFSET_NS)))
         } else {
             (self.clock.now(), None)
         };
-        let launch = Launch {
+        Ok(Launch {
             seed,
-            node_seed: self.seed_of_process(&id),
+            node_seed: node_seed(self.options.seed, id, starts as u64),
             kill_loss,
             machine: self.programs.machine,
             surroundings,
@@ -134,21 +195,19 @@ impl World {
             limits: self.options.limits,
             interrupt: self.programs.interrupt,
             purpose,
-            network: self.network_of(&id, purpose)?,
-        };
-        let program = start_in_lockstep(&id, spec, &launch)?;
-        let host = self.add_stepped(id, program)?;
-        if let Some(program) = self.hosts[host.slot()].program_mut() {
-            program.starts_at = starts_at;
-        }
-        self.with_transport(|stack| stack.attach(host, is_power_failure(kill_loss)));
-        Ok(host)
+            network: self.network_of(id, purpose)?,
+        })
     }
 
-    fn staggered_start(&mut self, id: &NodeId, earlier_starts: usize) -> Time {
+    fn staggered_start(&mut self, id: &NodeId, earlier_starts: usize, purpose: Purpose) -> Time {
         let mut random = self.random(&format!("start time {id}, start {earlier_starts}"));
         let jitter = Duration::from_nanos(random.below(START_GAP_NS));
-        let start = self.clock.now().max(self.programs.next_start) + jitter;
+        let now = self.clock.now();
+        let is_restart = earlier_starts > 0 && purpose == Purpose::Machine;
+        if let Some(period) = self.programs.restart_period.filter(|_| is_restart) {
+            return Time::from_ns(now.as_ns().next_multiple_of(period.as_nanos() as u64)) + jitter;
+        }
+        let start = now.max(self.programs.next_start) + jitter;
         self.programs.next_start = start + Duration::from_nanos(START_GAP_NS);
         start
     }

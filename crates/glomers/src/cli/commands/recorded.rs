@@ -27,14 +27,13 @@ use glomers_verdict::Conclusion;
 
 pub(super) use self::comparison::Original;
 use crate::cli::args::program::{self, NodeArguments};
-use crate::cli::args::{ModeArgument, Sources};
+use crate::cli::args::{CacheArgument, ModeArgument, Sources};
 use crate::cli::error::CliError;
 use crate::cli::settings::Settings;
 use crate::cli::terminal::output;
 use crate::cli::terminal::search::RunProgress;
 use crate::cli::{bundled, cluster};
 use crate::execution::{Report, seeds};
-use crate::cli::args::CacheArgument;
 
 /// The replay file in the directory of a shrunk run.
 pub(super) const SHRUNK: &str = "shrunk.txt";

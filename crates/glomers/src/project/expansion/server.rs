@@ -61,6 +61,9 @@ impl Expander<'_> {
         ];
 
         let mut keys = server.keys.clone();
+        if let Some(toml::Value::String(command)) = keys.get_mut("state") {
+            *command = script::fill(command, &slots);
+        }
         for (key, mut command) in server.scripts.commands(&flavor.name, &slots) {
             if key == "prepare" && staging.needs_bash() {
                 command = command.replacen("sh", "bash", 1);

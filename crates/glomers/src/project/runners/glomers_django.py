@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import os
 import re
+import sys
 import traceback
 import unittest
+from collections.abc import Iterator
 from typing import Any
 
 from django.conf import settings
@@ -26,6 +28,11 @@ def stack(error: Any) -> list[str]:
     """The calls that have led to an error, the innermost first."""
     calls = traceback.walk_tb(error[2])
     return [f"{frame.f_code.co_name} ({frame.f_code.co_filename}:{line})" for frame, line in calls][::-1]
+
+
+def cases_of(suite: Any) -> Iterator[unittest.TestCase]:
+    for test in suite:
+        yield from [test] if isinstance(test, unittest.TestCase) else cases_of(test)
 
 
 class TapResult(unittest.TextTestResult):
@@ -89,15 +96,25 @@ Base: Any = get_runner(settings)
 
 
 class Runner(Base):
-    def __init__(self, *arguments: Any, glomers_migrate: bool = False, **options: Any) -> None:
+    def __init__(self, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
-        self.only_migrates = glomers_migrate
+        self.only_migrates = options.get("glomers_migrate")
+        self.reads_case = options.get("glomers_case")
         self.parallel = 1
 
     @classmethod
     def add_arguments(cls, parser: Any) -> None:
         super().add_arguments(parser)
         parser.add_argument("--glomers-migrate", action="store_true", help="only create the test databases")
+        parser.add_argument("--glomers-case", choices=["-"], help="read the name of the only case from stdin")
+
+    def build_suite(self, *arguments: Any, **options: Any) -> Any:
+        """Waits for the name of the case. Until then, the runs of all cases are the same."""
+        suite = super().build_suite(*arguments, **options)
+        if not self.reads_case:
+            return suite
+        name = sys.stdin.buffer.read().decode()
+        return self.test_suite([test for test in cases_of(suite) if test.id() == name])
 
     def get_resultclass(self) -> type[TapResult]:
         return TapResult

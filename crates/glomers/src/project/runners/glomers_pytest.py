@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import gc
 import inspect
+import os
+import sys
 from collections.abc import Iterator
 from typing import Any
 
 import pytest
+from _pytest.junitxml import bin_xml_escape, mangle_test_address
 from glomers_marks import patch_clients
 
 # The options of common plugins, by their attributes: coverage, workers, Django's database.
@@ -15,8 +18,14 @@ OPTIONS = {"no_cov": True, "numprocesses": 0, "dist": "no", "reuse_db": True, "c
 # The packages of the plugins that run a failed case again. A mark would override their options.
 RETRYING_PLUGINS = {"flaky", "pytest_rerunfailures", "pytest_retry"}
 
-# Every run imports the project again, and CPython's garbage collector would scan its modules many
-# times meanwhile. A threshold of zero suspends it until the cases are collected.
+# The plugins that write the results of one execution to pytest's cache, for the next one.
+REMEMBERING_PLUGINS = ("lfplugin", "nfplugin")
+
+# It has the name of the only case to run. This module is loaded before pytest captures it.
+STDIN = os.dup(0) if "--glomers-case" in sys.argv else None
+
+# While the project is imported, CPython's garbage collector would scan its modules many times.
+# A threshold of zero suspends it until the cases are collected.
 THRESHOLDS = gc.get_threshold() if hasattr(gc, "freeze") else None
 if THRESHOLDS:
     gc.set_threshold(0)
@@ -24,6 +33,7 @@ if THRESHOLDS:
 
 def pytest_addoption(parser: Any) -> None:
     parser.addoption("--glomers-migrate", action="store_true", help="only create Django's test databases")
+    parser.addoption("--glomers-case", choices=["-"], help="read the name of the only case from stdin")
 
 
 def override(options: Any) -> None:
@@ -45,11 +55,12 @@ def pytest_cmdline_main(config: Any) -> Iterator[None]:
 
 
 def pytest_sessionstart(session: Any) -> None:
-    """Removes the plugins that retry. Their options and marks are already known, and stay valid."""
+    """Removes the plugins that retry or remember. Their options and marks are already known, and stay valid."""
     plugins = session.config.pluginmanager
     for plugin in plugins.get_plugins():
         module = inspect.getmodule(plugin)
-        if module and module.__name__.partition(".")[0] in RETRYING_PLUGINS:
+        is_retrying = module and module.__name__.partition(".")[0] in RETRYING_PLUGINS
+        if is_retrying or plugins.get_name(plugin) in REMEMBERING_PLUGINS:
             plugins.unregister(plugin)
 
 
@@ -71,6 +82,24 @@ def pytest_collection_finish() -> None:
         gc.collect()
         gc.freeze()
         gc.set_threshold(*THRESHOLDS)
+
+
+@pytest.hookimpl(hookwrapper=True, tryfirst=True)
+def pytest_runtestloop(session: Any) -> Iterator[None]:
+    """Waits for the name of the case. Until here, the runs of all cases are the same."""
+    if STDIN is not None:
+        with open(STDIN, encoding="utf-8") as stdin:
+            name = stdin.read()
+        session.items[:] = [item for item in session.items if reported_name(item) == name]
+        session.testscollected = len(session.items)
+    yield
+
+
+def reported_name(item: Any) -> str:
+    """Its class and its name in JUnit XML."""
+    *classes, name = mangle_test_address(item.nodeid)
+    prefix = item.config.option.junitprefix
+    return ".".join([prefix, *classes] if prefix else classes) + "::" + bin_xml_escape(name)
 
 
 def needs_database(item: Any) -> bool:

@@ -48,7 +48,8 @@ impl Results {
         Self { stale: files(&path), name, path, start: time_of_day() }
     }
 
-    /// The cases of an execution that has just ended.
+    /// The cases of an execution that has just ended. Removes its files, whose messages would give
+    /// the next execution a start that no other run has had.
     pub(super) fn read(self, elapsed_us: u64, secrets: &Secrets) -> Reports {
         let Self { name, path, stale, start } = self;
         let expected_us = start.as_microsecond().saturating_add_unsigned(elapsed_us);
@@ -65,6 +66,7 @@ impl Results {
                     reports.mark_truncated(format!("its results in {name} can't be read: {error}"));
                 }
             }
+            let _ = fs::remove_file(file);
         }
         if !has_cases {
             let reason = format!("wrote no test case to {name}, which the key `results` names");

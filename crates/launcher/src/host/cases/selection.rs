@@ -98,6 +98,7 @@ impl Case<'_> {
             CasePlaceholder::Go => Ok(pattern::for_go(self.name)),
             CasePlaceholder::Pytest => self.pytest_id(),
             CasePlaceholder::Junit => self.junit_selector(),
+            CasePlaceholder::Stdin => Err("its command was not started in advance".to_owned()),
         }
     }
 

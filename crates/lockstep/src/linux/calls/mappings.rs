@@ -5,6 +5,7 @@ use std::path::Path;
 
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::libc;
+use nix::sys::stat::fstat;
 
 use super::edits::{Use, announce, descriptor_path, range_at, report_outside};
 use super::syncs::wait_for;
@@ -17,7 +18,6 @@ use crate::linux::models::handle::key_of;
 use crate::linux::state::request::{Action, Outcome, Request};
 use crate::linux::state::syncs::track;
 use crate::linux::state::tree::Tree;
-use nix::sys::stat::fstat;
 
 /// The flags of `mmap` for a shared mapping of a file.
 pub(super) const SHARED_FILE: [Condition; 1] = [Condition::masked(

@@ -6,7 +6,7 @@ use nix::libc;
 use super::machine::refuse;
 use crate::linux::kernel::poll::is_non_blocking;
 use crate::linux::kernel::ptrace::SignalInfo;
-use crate::linux::kernel::{Result, optional, procfs};
+use crate::linux::kernel::{Id, Result, optional, procfs};
 use crate::linux::loader::filter::Condition;
 use crate::linux::state::jobs::{self, Children};
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
@@ -15,7 +15,6 @@ use crate::linux::state::spinning::count_query;
 use crate::linux::state::tasks::PARENT_ID;
 use crate::linux::state::tree::Tree;
 use crate::linux::state::wait::{Event, Wait};
-use crate::linux::kernel::Id;
 
 /// The flag that would hide a new thread from the supervisor.
 const UNTRACED: u64 = libc::CLONE_UNTRACED as u64;
@@ -137,7 +136,8 @@ pub(super) fn waited4(tree: &mut Tree, request: &mut Request, _: &Finish) -> Out
     }
     let child = tree.tasks.id_of(request.result());
     if child > 0 {
-        if let Some(status) = tree.tasks.status_of(child as Id).filter(|_| request.argument(1) != 0) {
+        if let Some(status) = tree.tasks.status_of(child as Id).filter(|_| request.argument(1) != 0)
+        {
             request.memory.write_i32(request.argument(1), status)?;
         }
         reaped(tree, request, 3)?;

@@ -11,6 +11,7 @@ use super::buffers::{read_size, write_sized};
 use super::net::{self, queries, setup, simulated_argument};
 use super::{paths, reads, unix_names};
 use crate::linux::kernel::{Result, optional, procfs, sockets, sys};
+use crate::linux::models::handle::key_of;
 use crate::linux::models::machine::paths::{Intent, Resolved, as_path};
 use crate::linux::net::socket::Inode;
 use crate::linux::state::request::{Action, Finish, Outcome, Request};
@@ -102,6 +103,12 @@ pub(super) fn bind(tree: &mut Tree, request: &mut Request) -> Outcome {
 pub(super) fn bound(tree: &mut Tree, request: &mut Request, path: &Finish) -> Outcome {
     if request.result() == 0 && tree.net.is_none() {
         tree.notice(Notice::OpenedNetworkSocket);
+    }
+    if let (0, [real]) = (request.result(), &path.bytes[..])
+        && let Ok(file) = as_path(real).symlink_metadata()
+    {
+        let socket = procfs::file_status(request.tid(), request.int(0))?;
+        tree.socket_files.insert(key_of(&file), socket.st_ino);
     }
     paths::created(tree, request, path)
 }

@@ -121,7 +121,8 @@ impl Descriptors {
 impl Lock {
     /// Parses a line such as `1: POSIX  ADVISORY  WRITE 1234 fe:00:5678 0 EOF`.
     fn parse(line: &str) -> Option<Lock> {
-        let [_, class, _, mode, _, _, start, end] = Vec::from_iter(line.split_ascii_whitespace())[..]
+        let [_, class, _, mode, _, _, start, end] =
+            Vec::from_iter(line.split_ascii_whitespace())[..]
         else {
             return None;
         };
@@ -171,7 +172,8 @@ impl Watch {
         let mut event = self.events.to_ne_bytes().to_vec();
         event.resize(size_of::<libc::epoll_event>() - size_of::<u64>(), 0);
         event.extend(self.data.to_ne_bytes());
-        let [set, add, descriptor] = [set, libc::EPOLL_CTL_ADD, self.descriptor].map(|it| it as u64);
+        let [set, add, descriptor] =
+            [set, libc::EPOLL_CTL_ADD, self.descriptor].map(|it| it as u64);
         copy.call_with(Sysno::epoll_ctl, &event, |at| [set, add, descriptor, at]).map(drop)
     }
 }

@@ -213,7 +213,9 @@ impl Entry {
             Data::Directory => fs::create_dir(path),
             Data::File(content) => content.write_to_file(&File::create_new(path)?),
             Data::Link(target) => symlink(target, path),
-            &Data::Special(kind) => Ok(mknod(path, SFlag::from_bits_retain(kind), Mode::empty(), 0)?),
+            &Data::Special(kind) => {
+                Ok(mknod(path, SFlag::from_bits_retain(kind), Mode::empty(), 0)?)
+            }
         }
     }
 

@@ -169,7 +169,10 @@ impl SavedMemory {
                 }
                 Source::Segment(old) => {
                     let flags = if mapping.is_writable { 0 } else { libc::SHM_RDONLY as u64 };
-                    copy.call(Sysno::shmat, &[restorer.number(Numbered::Segment, old), start, flags])?;
+                    copy.call(
+                        Sysno::shmat,
+                        &[restorer.number(Numbered::Segment, old), start, flags],
+                    )?;
                 }
             }
         }

@@ -50,10 +50,17 @@ struct OpenFile {
 }
 
 enum Kind {
-    Named { origin: Origin, position: u64 },
+    Named {
+        origin: Origin,
+        position: u64,
+    },
     Pipe(u64),
     Socket(u64),
-    Event { id: u64, count: u64, is_semaphore: bool },
+    Event {
+        id: u64,
+        count: u64,
+        is_semaphore: bool,
+    },
     Signals(Signals),
     /// A process adds its entries.
     Epoll,
@@ -144,7 +151,8 @@ impl<'a> Collector<'a> {
     ) -> Result<Kind, Refusal> {
         let (name, inode) = (fs::read_link(link_to(file))?, status.st_ino);
         let number = |name, radix| u64::from_str_radix(procfs::field(text, name)?, radix).ok();
-        let unknown = || Refusal::new(format!("it has {} open", name.display().to_string().escape_debug()));
+        let unknown =
+            || Refusal::new(format!("it has {} open", name.display().to_string().escape_debug()));
         match (name.to_str().unwrap_or_default(), status.st_mode & libc::S_IFMT) {
             _ if name.is_absolute() => {
                 let origin = self.origin(file, status, flags, &name)?.ok_or_else(unknown)?;
@@ -157,7 +165,10 @@ impl<'a> Collector<'a> {
             (_, libc::S_IFSOCK) => {
                 require(number("scm_fds", 10).unwrap_or(0) == 0, "it is passing a descriptor")?;
                 let is_simulated = self.tree.net.as_ref().is_some_and(|it| it.contains(inode));
-                self.saved.sockets.insert(inode, Socket::of(file, is_simulated, &self.paths)?);
+                let mut keys =
+                    self.tree.socket_files.iter().filter(|(_, socket)| **socket == inode);
+                let path = keys.find_map(|(key, _)| self.paths.get(key).copied());
+                self.saved.sockets.insert(inode, Socket::of(file, is_simulated, path)?);
                 Ok(Kind::Socket(inode))
             }
             ("anon_inode:[eventfd]", _) => Ok(Kind::Event {
@@ -165,7 +176,9 @@ impl<'a> Collector<'a> {
                 count: number("eventfd-count", 16).ok_or_else(unknown)?,
                 is_semaphore: number("eventfd-semaphore", 10) == Some(1),
             }),
-            ("anon_inode:[signalfd]", _) => number("sigmask", 16).map(Kind::Signals).ok_or_else(unknown),
+            ("anon_inode:[signalfd]", _) => {
+                number("sigmask", 16).map(Kind::Signals).ok_or_else(unknown)
+            }
             ("anon_inode:[eventpoll]", _) => {
                 self.unclaimed_sets.extend(text.contains("tfd:").then_some(self.saved.all.len()));
                 Ok(Kind::Epoll)
@@ -190,7 +203,9 @@ impl OpenFiles {
                 }
                 Kind::Pipe(inode) => pipes.get_mut(&inode).expect("it was saved").open(flags)?,
                 Kind::Socket(inode) => sockets.remove(&inode).expect("a socket is opened once"),
-                Kind::Event { id, count, is_semaphore } => event(id, count, is_semaphore, restorer)?,
+                Kind::Event { id, count, is_semaphore } => {
+                    event(id, count, is_semaphore, restorer)?
+                }
                 Kind::Signals(signals) => sys::signal_file(signals)?,
                 Kind::Epoll => kernel::sockets::epoll()?,
             };
@@ -218,11 +233,13 @@ impl Reopened<'_> {
         const BATCH: usize = 1024;
         const MAX_BATCHES: usize = 64;
         let mut space = [MaybeUninit::uninit(); BATCH];
-        for (_, set) in self.files().filter(|(kind, _)| matches!(kind, Kind::Epoll)) {
-            let mut take = || epoll::wait(set, &mut space, Some(&Timespec::default())).map(|it| it.0.len());
-            require((0..MAX_BATCHES).any(|_| take() == Ok(0)), "its copy has a new event")?;
-        }
-        Ok(())
+        let sets = Vec::from_iter(self.files().filter(|(kind, _)| matches!(kind, Kind::Epoll)));
+        let mut has_event = |(_, set): &&(&Kind, &OwnedFd)| {
+            epoll::wait(set, &mut space, Some(&Timespec::default())).map(|it| it.0.len()) != Ok(0)
+        };
+        // One set may watch another, so each round visits all.
+        let is_quiet = (0..MAX_BATCHES).any(|_| sets.iter().filter(&mut has_event).count() == 0);
+        require(is_quiet, "its copy has a new event")
     }
 
     fn files(&self) -> impl Iterator<Item = (&Kind, &OwnedFd)> {

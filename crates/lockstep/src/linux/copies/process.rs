@@ -15,7 +15,6 @@ use crate::linux::kernel::injection::Injector;
 use crate::linux::kernel::ptrace::{self, SignalInfo};
 use crate::linux::kernel::{Id, Result, Tid, affinity, procfs, sys};
 use crate::linux::loader::inbox::Inbox;
-use crate::linux::state::tasks::supervisor;
 use crate::linux::state::tree::Tree;
 
 const THREAD: i32 = libc::CLONE_VM
@@ -70,17 +69,20 @@ impl FrozenProcess {
     ) -> std::result::Result<FrozenProcess, Refusal> {
         let process = &tree.tasks.processes[&id];
         // Its own filter might kill it for a call that it has not made.
-        let filters = |tid| {
-            procfs::field(&procfs::status(tid, tid), "Seccomp_filters")?.parse::<u32>().ok()
-        };
-        let known = filters(supervisor()).map(|count| count + 1 + u32::from(process.traps_output));
+        let filters =
+            |tid| procfs::field(&procfs::status(tid, tid), "Seccomp_filters")?.parse::<u32>().ok();
+        let known =
+            filters(supervisor_thread()).map(|count| count + 1 + u32::from(process.traps_output));
         require(filters(process.tid) <= known, "it has a seccomp filter of its own")?;
         let threads = threads::save_all(tree, id)?;
         let memory = SavedMemory::of(process.tid)?;
 
         let call = tree.tasks.thread(id).request.as_ref().expect("each thread waits in a call");
         let [is_subreaper, death_signal] = call.inject(|injector| {
-            Ok([option(injector, libc::PR_GET_CHILD_SUBREAPER)?, option(injector, libc::PR_GET_PDEATHSIG)?])
+            Ok([
+                option(injector, libc::PR_GET_CHILD_SUBREAPER)?,
+                option(injector, libc::PR_GET_PDEATHSIG)?,
+            ])
         })?;
         require(is_subreaper == 0, "one of its processes adopts orphans")?;
         let fork = call.inject(|injector| memory.with_all_inherited(injector, Fork::of))?;

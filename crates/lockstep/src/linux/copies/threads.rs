@@ -40,7 +40,8 @@ pub(super) fn save_all(tree: &Tree, process: Id) -> Result<Vec<SavedThread>, Ref
     let save = |id| {
         let thread = tree.tasks.thread(id);
         let status = procfs::status(leader, thread.tid);
-        let is_inherited = |name: &&str| procfs::field(&status, name) == procfs::field(&first, name);
+        let is_inherited =
+            |name: &&str| procfs::field(&status, name) == procfs::field(&first, name);
         require(INHERITED.iter().all(is_inherited), "its threads have different privileges")?;
         SavedThread::of(tree, thread, procfs::thread_name(leader, thread.tid))
     };

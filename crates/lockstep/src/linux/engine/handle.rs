@@ -37,9 +37,7 @@ use crate::linux::state::tree::{Scheduler, Spinning, Tree};
 use crate::linux::state::{readiness, syncs, volumes};
 use crate::losses::Loss;
 use crate::machine::SyncMode;
-use crate::net::{
-    Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent,
-};
+use crate::net::{Arrival, ConnectionError, ConnectionId, Datagram, DatagramError, SocketEvent};
 use crate::outcome::{Activity, Notice, Output, StuckThread, call_name};
 use crate::program::Program;
 
@@ -78,6 +76,7 @@ impl Tree {
             net,
             socket_timeouts: Default::default(),
             socket_pairs: Default::default(),
+            socket_files: Default::default(),
             passes_credentials: false,
             pipes: Default::default(),
             streams: Streams::new(stdin, stdout, stderr, program.output_limit)?,
@@ -245,6 +244,10 @@ impl Tree {
             State::InKernel { call_number } => Some(call_name(call_number)),
             _ => None,
         })
+    }
+
+    pub(crate) fn process_count(&self) -> usize {
+        self.tasks.processes.len()
     }
 
     pub(crate) fn stuck_threads(&self) -> Vec<StuckThread> {

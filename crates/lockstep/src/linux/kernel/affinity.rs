@@ -6,6 +6,7 @@ use std::rc::{Rc, Weak};
 
 use nix::sched::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
 use nix::unistd::Pid;
+
 use crate::program::Program;
 
 /// The id that refers to the calling thread.

@@ -193,7 +193,10 @@ pub(crate) mod rules {
         })
     }
 
-    pub(crate) fn optional_key(value: &Option<FileKey>, saver: &mut Saver) -> Rule<Option<FileKey>> {
+    pub(crate) fn optional_key(
+        value: &Option<FileKey>,
+        saver: &mut Saver,
+    ) -> Rule<Option<FileKey>> {
         translated(value, saver, |old, restorer| Ok(old.map(|key| restorer.key(key))))
     }
 
@@ -242,9 +245,8 @@ pub(crate) mod rules {
         let saved = map.iter().map(|(&key, value)| Ok((key, value.save(saver)?)));
         let saved = saved.collect::<Result<Vec<_>, Refusal>>()?;
         Ok(Box::new(move |restorer| {
-            let restore = |(key, value): &(K, Saved<V>)| {
-                Ok((translate(restorer, *key), value(restorer)?))
-            };
+            let restore =
+                |(key, value): &(K, Saved<V>)| Ok((translate(restorer, *key), value(restorer)?));
             saved.iter().map(restore).collect()
         }))
     }

@@ -2,22 +2,19 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::io::IoSliceMut;
+use std::io::{IoSlice, IoSliceMut};
 use std::mem::MaybeUninit;
-use std::os::fd::{AsFd, AsRawFd, OwnedFd};
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
 
 use nix::errno::Errno;
 use nix::libc;
 use rustix::event::{Timespec, epoll};
 use rustix::net::{
-    self, AddressFamily, RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendFlags, Shutdown,
-    SocketAddrUnix, SocketFlags, SocketType,
+    self, AddressFamily, RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer,
+    SendAncillaryMessage, SendFlags, Shutdown, SocketAddrUnix, SocketFlags, SocketType,
 };
 
 use super::{Tid, sys};
-use std::io::IoSlice;
-use std::os::fd::BorrowedFd;
-use rustix::net::{SendAncillaryBuffer, SendAncillaryMessage};
 
 /// Linux's limit on the descriptors of one message.
 pub(crate) const MAX_DESCRIPTORS: usize = 253;
@@ -113,7 +110,8 @@ pub(crate) fn conditions(socket: &OwnedFd) -> nix::Result<[bool; 3]> {
     use rustix::event::{PollFd, PollFlags, poll};
     let mut polled = [PollFd::new(socket, PollFlags::RDHUP)];
     poll(&mut polled, Some(&Timespec::default())).map_err(errno)?;
-    Ok([PollFlags::RDHUP, PollFlags::HUP, PollFlags::ERR].map(|it| polled[0].revents().contains(it)))
+    Ok([PollFlags::RDHUP, PollFlags::HUP, PollFlags::ERR]
+        .map(|it| polled[0].revents().contains(it)))
 }
 
 /// Clears a socket's pending error. Returns whether it had one.

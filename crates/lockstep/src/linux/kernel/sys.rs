@@ -5,7 +5,7 @@
 mod shared_page;
 pub(crate) mod system_v;
 
-use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
 use std::{io, ptr};
 
 use nix::errno::Errno;
@@ -15,7 +15,6 @@ pub(crate) use shared_page::{PAGE_WORDS, SharedPage};
 
 use super::{Error, Result, Tid};
 use crate::fork_lock::await_forks;
-use std::os::fd::FromRawFd;
 
 /// A descriptor for a process, which keeps referring to it even if its id is reused.
 pub(crate) fn open_pidfd(process: Tid) -> io::Result<OwnedFd> {

@@ -16,6 +16,7 @@ mod permits;
 mod vdso;
 
 use std::io;
+use std::rc::Rc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -26,17 +27,12 @@ use super::shortcuts::map_areas;
 use crate::linux::kernel::arch::{
     CALL_SITES, CLOCKS, MICROSECONDS, PAGE_ADDRESS, READS_LEFT, Sysno, TICKING, TICKS,
 };
+use crate::linux::kernel::copying::{Refusal, Saved, Saver, constant, copy_rules};
 use crate::linux::kernel::injection::Injector;
 use crate::linux::kernel::memory::Memory;
 use crate::linux::kernel::sys::{PAGE_WORDS, SharedPage};
 use crate::linux::kernel::{Id, Result, Tid, optional};
 use crate::linux::models::spin::{CallSite, SpinDetector, SpinLimits};
-use std::rc::Rc;
-use crate::linux::kernel::copying::copy_rules;
-use crate::linux::kernel::copying::Refusal;
-use crate::linux::kernel::copying::Saved;
-use crate::linux::kernel::copying::Saver;
-use crate::linux::kernel::copying::constant;
 
 /// How many clock reads the page can record.
 const MAX_READS: u64 = ((PAGE_WORDS - CALL_SITES) / 2) as u64;

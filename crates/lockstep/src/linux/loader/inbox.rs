@@ -48,7 +48,11 @@ impl Inbox {
     }
 
     /// Copies of a thread's descriptors.
-    pub(crate) fn take(&self, injector: &mut Injector, descriptors: &[i32]) -> Result<Vec<OwnedFd>> {
+    pub(crate) fn take(
+        &self,
+        injector: &mut Injector,
+        descriptors: &[i32],
+    ) -> Result<Vec<OwnedFd>> {
         // Discard anything left by an earlier program with this name.
         while sockets::receive_descriptors(&self.socket).is_ok() {}
         let socket = injector.call(Sysno::socket, &DATAGRAMS)?;
@@ -121,7 +125,8 @@ fn exchange(
         let control = base + HEADER_BYTES + PART_BYTES;
         let name = control + control_bytes;
         let kind = libc::SOL_SOCKET as u64 | (libc::SCM_RIGHTS as u64) << 32;
-        let header = [name, address.len() as u64, base + HEADER_BYTES, 1, control, control_bytes, 0];
+        let header =
+            [name, address.len() as u64, base + HEADER_BYTES, 1, control, control_bytes, 0];
         let words = header.into_iter().chain([name + address.len() as u64, 1, control_bytes, kind]);
         let numbers = descriptors.iter().flat_map(|descriptor| descriptor.to_ne_bytes());
         let rest = numbers.chain(address.iter().copied()).chain([0]);

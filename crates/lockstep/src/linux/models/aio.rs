@@ -11,8 +11,8 @@ use nix::errno::Errno;
 use super::futexes::AddressSpace;
 use crate::linux::kernel::Result;
 use crate::linux::kernel::arch::page_bytes;
-use crate::linux::kernel::memory::Memory;
 use crate::linux::kernel::copying::copy_rules;
+use crate::linux::kernel::memory::Memory;
 
 /// The size of `struct aio_ring` and of `struct io_event`.
 const HEADER_BYTES: u64 = 32;
@@ -53,12 +53,7 @@ pub(crate) struct Completion {
     counter: Option<OwnedFd>,
 }
 
-copy_rules!(Completion {
-    context: same,
-    context_number: same,
-    data: same,
-    counter: nested,
-});
+copy_rules!(Completion { context: same, context_number: same, data: same, counter: nested });
 
 /// The size of a ring for this many requests. Linux doubles their number too.
 pub(crate) fn ring_bytes(requests: u64) -> u64 {

@@ -4,12 +4,12 @@
 //! each such read puts all clocks 1 ns ahead for good, as if the machine's oscillator were fast.
 
 use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 
 use nix::errno::Errno;
 use nix::libc;
-use crate::linux::kernel::copying::copy_rules;
-use crate::linux::kernel::copying::constant;
-use std::sync::atomic::Ordering::Relaxed;
+
+use crate::linux::kernel::copying::{constant, copy_rules};
 
 /// The value of the monotonic clocks at virtual time 0. Some runtimes treat 0 as "not set".
 const MONOTONIC_AT_START_NS: u64 = 1_000_000_000_000;

@@ -28,9 +28,8 @@ use self::journal::Journal;
 use self::survey::Survey;
 use super::handle::{FileKey, Handle, if_found, key_of};
 use super::rng::Rng;
+use crate::linux::kernel::copying::{Restorer, copy_rules};
 use crate::losses::Loss;
-use crate::linux::kernel::copying::copy_rules;
-use crate::linux::kernel::copying::Restorer;
 
 /// Linux's defaults for `vm.dirty_writeback_centisecs` and `vm.dirty_expire_centisecs`.
 const WRITE_BACK_INTERVAL_NS: u64 = 5_000_000_000;
@@ -88,10 +87,7 @@ struct DirtyFile {
     since: (u64, u64),
 }
 
-copy_rules!(DirtyFile {
-    content: nested,
-    since: same,
-});
+copy_rules!(DirtyFile { content: nested, since: same });
 
 /// What a sync covers.
 #[derive(Debug, Clone)]

@@ -4,14 +4,9 @@ use std::sync::OnceLock;
 
 use nix::errno::Errno;
 
+use crate::linux::kernel::copying::{Copyable, Refusal, Saved, Saver, copy_rules, wrapped};
 use crate::linux::kernel::memory::SMALLEST_PAGE_BYTES;
 use crate::linux::kernel::{Id, Tid, procfs};
-use crate::linux::kernel::copying::copy_rules;
-use crate::linux::kernel::copying::Copyable;
-use crate::linux::kernel::copying::Refusal;
-use crate::linux::kernel::copying::Saved;
-use crate::linux::kernel::copying::Saver;
-use crate::linux::kernel::copying::wrapped;
 
 /// Identifies an address space. Threads share one, and so do processes after `vfork`.
 pub(crate) type AddressSpace = u32;
@@ -36,11 +31,7 @@ struct Waiter {
     mask: u32,
 }
 
-copy_rules!(Waiter {
-    thread: same,
-    word: nested,
-    mask: same,
-});
+copy_rules!(Waiter { thread: same, word: nested, mask: same });
 
 /// A futex word. As in the kernel, a shared one is identified by the file and the position behind
 /// its address, so processes may map it anywhere.

@@ -12,6 +12,7 @@ use nix::errno::Errno;
 use nix::libc;
 use nix::unistd::{Whence, lseek};
 use rustix::fs::{Mode, OFlags, XattrFlags, getxattr, listxattr, removexattr, setxattr};
+
 use crate::linux::kernel::copying::copy_rules;
 
 /// Files are read in chunks of at most this size.
@@ -37,10 +38,7 @@ pub(crate) struct Handle {
     pub(super) key: FileKey,
 }
 
-copy_rules!(Handle {
-    file: nested,
-    key: key,
-});
+copy_rules!(Handle { file: nested, key: key });
 
 impl Handle {
     /// The entry at a path, even if it is a symbolic link.

@@ -37,10 +37,10 @@ use self::objects::Objects;
 use self::outside::{Authors, OutsideFiles};
 use self::paths::{Mount, MountKind, Mounts, Owner, Paths, as_path, bytes};
 use crate::folders::{INODES, ROOT, TMP};
+use crate::linux::kernel::copying::copy_rules;
 use crate::machine::Machine;
 use crate::neighbors::Neighbors;
 use crate::program::Program;
-use crate::linux::kernel::copying::copy_rules;
 
 /// The real disk's free space is checked again after this many bytes have been written.
 const UNCHECKED_BYTES: u64 = 1 << 20;

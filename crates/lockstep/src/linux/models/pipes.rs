@@ -8,8 +8,8 @@ use std::os::fd::OwnedFd;
 
 use nix::fcntl::{FcntlArg, fcntl};
 use nix::sys::stat::fstat;
-use crate::linux::kernel::copying::copy_rules;
-use crate::linux::kernel::copying::Numbered;
+
+use crate::linux::kernel::copying::{Numbered, copy_rules};
 
 /// The capacity of a new pipe with pages of 4 KiB, and the default of `fs.pipe-max-size`.
 const DEFAULT_BYTES: i32 = 64 << 10;
@@ -35,7 +35,8 @@ impl Pipes {
     }
 
     pub(crate) fn is_small(&self, pipe: &OwnedFd) -> bool {
-        let requested = fstat(pipe).ok().and_then(|status| self.requests.get(&status.st_ino).copied());
+        let requested =
+            fstat(pipe).ok().and_then(|status| self.requests.get(&status.st_ino).copied());
         fcntl(pipe, FcntlArg::F_GETPIPE_SZ).is_ok_and(|it| it < requested.unwrap_or(DEFAULT_BYTES))
     }
 }

@@ -17,16 +17,12 @@ use super::machine::paths::{Mounts, as_path, shown};
 use super::rng::{Rng, Stream};
 use crate::linux::kernel::Id;
 use crate::linux::kernel::call::failure;
+use crate::linux::kernel::copying::{
+    Copyable, Refusal, Saved, Saver, constant, copy_rules, wrapped,
+};
 use crate::losses::Loss;
 use crate::machine::SyncMode;
 use crate::program::Program;
-use crate::linux::kernel::copying::copy_rules;
-use crate::linux::kernel::copying::Copyable;
-use crate::linux::kernel::copying::Refusal;
-use crate::linux::kernel::copying::Saved;
-use crate::linux::kernel::copying::Saver;
-use crate::linux::kernel::copying::constant;
-use crate::linux::kernel::copying::wrapped;
 
 #[derive(Debug)]
 pub(crate) struct Storage {
@@ -133,12 +129,7 @@ struct PendingSync {
     end_ns: u64,
 }
 
-copy_rules!(PendingSync {
-    waiter: nested,
-    result: same,
-    flush: nested,
-    end_ns: same,
-});
+copy_rules!(PendingSync { waiter: nested, result: same, flush: nested, end_ns: same });
 
 impl Storage {
     /// The directories of the program's machine must exist.

@@ -10,15 +10,11 @@ use std::os::fd::OwnedFd;
 use nix::{libc, unistd};
 
 use super::clock::Deadline;
+use crate::linux::kernel::copying::{
+    Copyable, Numbered, Refusal, Saved, Saver, copy_rules, wrapped,
+};
 use crate::linux::kernel::poll::has_event;
 use crate::linux::kernel::{Id, procfs};
-use crate::linux::kernel::copying::Copyable;
-use crate::linux::kernel::copying::Refusal;
-use crate::linux::kernel::copying::Saved;
-use crate::linux::kernel::copying::Saver;
-use crate::linux::kernel::copying::wrapped;
-use crate::linux::kernel::copying::copy_rules;
-use crate::linux::kernel::copying::Numbered;
 
 /// In the order in which they were created.
 #[derive(Debug, Default)]

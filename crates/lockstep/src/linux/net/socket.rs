@@ -10,16 +10,10 @@ use super::options::{IPV6_ONLY, Options};
 pub(crate) use super::wire::Inode;
 use super::wire::{FAR_BUFFER_BYTES, Wire};
 use crate::linux::kernel::Id;
+use crate::linux::kernel::copying::{
+    Copyable, Numbered, Refusal, Saved, Saver, constant, copy_rules, rules, wrapped,
+};
 use crate::net::{ConnectionId, KeepAlive, Tuning, WINDOW_BYTES};
-use crate::linux::kernel::copying::copy_rules;
-use crate::linux::kernel::copying::Copyable;
-use crate::linux::kernel::copying::Numbered;
-use crate::linux::kernel::copying::Refusal;
-use crate::linux::kernel::copying::Saved;
-use crate::linux::kernel::copying::Saver;
-use crate::linux::kernel::copying::constant;
-use crate::linux::kernel::copying::wrapped;
-use crate::linux::kernel::copying::rules;
 
 #[derive(Debug)]
 pub(crate) struct Socket {

@@ -35,13 +35,13 @@ use super::socket::{Connection, Inode, Phase, Route, Snapshot, Socket, State};
 use super::udp::UdpSocket;
 use super::wire::Wiring;
 use crate::host::Miss;
+use crate::linux::kernel::copying::copy_rules;
 use crate::linux::kernel::{Id, sockets, sys};
 use crate::linux::models::rng::Rng;
 use crate::net::{
     Arrival, ConnectionError, ConnectionId, Datagram, Network, ServedPorts, SocketEvent,
 };
 use crate::outcome::Notice;
-use crate::linux::kernel::copying::copy_rules;
 
 /// The number of sockets at which the closed ones are first removed.
 const MIN_SWEEP_SOCKETS: usize = 256;

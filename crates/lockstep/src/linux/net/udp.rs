@@ -18,9 +18,9 @@ use nix::sys::stat::fstat;
 
 use super::socket::Inode;
 use super::wire::{name, spare};
+use crate::linux::kernel::copying::copy_rules;
 use crate::linux::kernel::sockets;
 use crate::net::DatagramError;
-use crate::linux::kernel::copying::copy_rules;
 
 /// Linux's default size of a receive buffer.
 pub(crate) const BUFFER_BYTES: usize = 208 << 10;

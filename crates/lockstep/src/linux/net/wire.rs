@@ -18,10 +18,10 @@ use nix::sys::resource::{Resource, getrlimit};
 use nix::sys::stat::fstat;
 
 pub(super) use crate::fork_lock::await_forks;
+use crate::linux::kernel::copying::copy_rules;
 use crate::linux::kernel::{Tid, sockets};
 use crate::linux::loader::forks::close_everywhere;
 use crate::net::ConnectionId;
-use crate::linux::kernel::copying::copy_rules;
 
 /// The inode of a socket, which `dup` and `fork` preserve. It differs from run to run, so nothing
 /// may depend on the order of inodes.
@@ -41,10 +41,7 @@ pub(crate) struct Wire {
     is_plugged: bool,
 }
 
-copy_rules!(Wire {
-    far: nested,
-    is_plugged: same,
-});
+copy_rules!(Wire { far: nested, is_plugged: same });
 
 impl Wire {
     fn new(far: OwnedFd) -> Wire {

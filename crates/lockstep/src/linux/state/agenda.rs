@@ -8,8 +8,8 @@ use rustix::event::{Timespec, epoll};
 
 use super::thread::{State, Thread};
 use super::wait::Event;
-use crate::linux::kernel::{Id, sockets};
 use crate::linux::kernel::copying::{Copyable, Refusal, Saved, Saver, constant};
+use crate::linux::kernel::{Id, sockets};
 
 #[derive(Debug, Default)]
 pub(crate) struct Agenda {

@@ -120,6 +120,14 @@ impl Tree {
         findings.into_iter().flatten().for_each(|notice| self.notice(notice));
     }
 
+    pub(crate) fn backdate_files(&mut self) {
+        if let (Some(machine), Some(started_ns)) =
+            (&mut self.machine, self.storage.data_files.started_ns)
+        {
+            machine.inodes.backdate(started_ns..=self.clock.unix_time_ns());
+        }
+    }
+
     pub(crate) fn files_read(&self) -> BTreeSet<PathBuf> {
         let read = self.storage.data_files.read.values().map(|(path, _)| path.clone());
         read.chain(self.mapped_files()).filter_map(|path| self.in_directory(&path)).collect()
@@ -136,7 +144,9 @@ impl Tree {
             let has_unsynced_writes = self.has_written(&path) && !self.has_synced_file(&path);
             RecoveredFile { path: self.visible(path), age, has_unsynced_writes }
         };
-        files.map(describe).collect()
+        let mut files = Vec::from_iter(files.map(describe));
+        files.sort_by(|one, other| one.path.cmp(&other.path));
+        files
     }
 
     pub(crate) fn discarded_files(&self) -> Vec<DiscardedFile> {
@@ -150,7 +160,10 @@ impl Tree {
             has_read_attempt: read_attempts.contains(path),
             is_synced: self.has_synced_file(path),
         };
-        machine.inodes.discarded(started_ns).into_iter().map(describe).collect()
+        let mut files =
+            Vec::from_iter(machine.inodes.discarded(started_ns).into_iter().map(describe));
+        files.sort_by(|one, other| one.path.cmp(&other.path));
+        files
     }
 
     fn has_written(&self, real: &Path) -> bool {

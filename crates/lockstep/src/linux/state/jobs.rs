@@ -6,12 +6,11 @@
 use nix::libc;
 use nix::unistd::{Pid, getpgid, getsid};
 
-use super::thread::{Resume, State};
+use super::thread::{Resume, State, TracedProcess};
 use super::tree::Tree;
 use super::wait::Event;
 use crate::linux::kernel::ptrace::{SignalInfo, only};
 use crate::linux::kernel::{Id, Tid, procfs, sys};
-use super::thread::TracedProcess;
 
 /// The children that a `wait4` or `waitid` asks about, by the kernel's ids.
 #[derive(Debug, Clone, Copy)]

@@ -4,9 +4,9 @@ use std::ops::{Deref, DerefMut};
 
 use super::wait::Wait;
 use crate::linux::kernel::call::Call;
+use crate::linux::kernel::copying::copy_rules;
 use crate::linux::kernel::{Id, Result};
 use crate::linux::models::clock::Deadline;
-use crate::linux::kernel::copying::copy_rules;
 
 /// A handler sees the same request again whenever the wait that it asked for may be over.
 #[derive(Debug)]

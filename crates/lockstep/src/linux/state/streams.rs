@@ -9,12 +9,11 @@ use nix::sys::stat::{FileStat, fstat};
 use nix::unistd;
 
 use crate::error::StepError;
+use crate::linux::kernel::copying::{Numbered, copy_rules};
 use crate::linux::kernel::poll::poll_now;
 use crate::linux::kernel::sys;
 use crate::linux::loader::forks::close_everywhere;
 use crate::outcome::Output;
-use crate::linux::kernel::copying::copy_rules;
-use crate::linux::kernel::copying::Numbered;
 
 const BUFFER_BYTES: usize = 64 << 10;
 

@@ -11,15 +11,13 @@ use nix::unistd::{Pid, getpgid, getsid};
 
 use super::agenda::Agenda;
 use super::request::Request;
-use super::thread::{State, Thread, TracedProcess};
+use super::thread::{StandIn, State, Thread, TracedProcess};
+use crate::linux::kernel::copying::copy_rules;
 use crate::linux::kernel::memory::Memory;
-use crate::linux::kernel::{Error, Id, Result, Tid, errno_of, procfs, sys};
+use crate::linux::kernel::{Error, Id, Result, Tid, errno_of, procfs, ptrace, sys};
 use crate::linux::loader::inbox::Inbox;
 use crate::linux::models::futexes::AddressSpace;
 use crate::linux::models::rng::{Rng, Stream};
-use crate::linux::kernel::copying::copy_rules;
-use super::thread::StandIn;
-use crate::linux::kernel::ptrace;
 
 /// No kernel gives out ids this high (the limit is 2^22), so an id that the program sees cannot be
 /// mistaken for that of another process.

@@ -7,21 +7,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::request::Request;
-use super::wait::{Event, Wait};
+use super::wait::{BUSY, Event, Wait};
 use crate::linux::kernel::arch::{DebugRegisters, Registers};
+use crate::linux::kernel::copying::{Copyable, Refusal, Saved, Saver, copy_rules, wrapped};
 use crate::linux::kernel::ptrace::{SignalInfo, Signals, Status};
-use crate::linux::kernel::{Id, Tid};
+use crate::linux::kernel::{Id, Tid, procfs, sys};
 use crate::linux::models::futexes::AddressSpace;
 use crate::linux::models::known_loops::KnownLoop;
 use crate::linux::models::spin::{Overtime, SpinDetector};
-use crate::linux::kernel::copying::copy_rules;
-use crate::linux::kernel::copying::Copyable;
-use crate::linux::kernel::copying::Refusal;
-use crate::linux::kernel::copying::Saved;
-use crate::linux::kernel::copying::Saver;
-use crate::linux::kernel::copying::wrapped;
-use super::wait::BUSY;
-use crate::linux::kernel::{procfs, sys};
 
 /// The number of a thread's calls that are kept for reports.
 const LAST_CALLS: usize = 6;

@@ -3,7 +3,7 @@
 //! At any time all threads are stopped, except the running one and those blocked in the kernel. The
 //! program is idle when no thread is ready. Only then may time advance.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::os::fd::OwnedFd;
 use std::process::ExitStatus;
 use std::rc::Rc;
@@ -21,12 +21,14 @@ use super::thread::{Park, Resume, State};
 use super::wait::{Event, Wait};
 use crate::call_log::LoggedCall;
 use crate::linux::kernel::affinity::SharedCpu;
+use crate::linux::kernel::copying::{Numbered, copy_rules};
 use crate::linux::kernel::ptrace::Signals;
 use crate::linux::kernel::{Id, sockets};
 use crate::linux::loader::clock_page::ClockPage;
 use crate::linux::models::clock::{Clock, Deadline, FINE_CLOCKS};
 use crate::linux::models::counter::Counter;
 use crate::linux::models::futexes::{Futexes, Word};
+use crate::linux::models::handle::FileKey;
 use crate::linux::models::machine::PrivateMachine;
 use crate::linux::models::pipes::Pipes;
 use crate::linux::models::rng::{Rng, Stream};
@@ -36,9 +38,6 @@ use crate::linux::models::timers::Timers;
 use crate::linux::net::stack::Stack;
 use crate::outcome::{Counters, Notice};
 use crate::program::Program;
-use std::collections::BTreeSet;
-use crate::linux::kernel::copying::copy_rules;
-use crate::linux::kernel::copying::Numbered;
 
 /// Some notices contain names that the program chooses, so their number is limited.
 const MAX_NOTICES_OF_A_KIND: usize = 16;
@@ -68,6 +67,8 @@ pub(crate) struct Tree {
     pub(crate) socket_timeouts: BTreeMap<(u64, i32), u64>,
     /// The inodes of the pairs of sockets that it has created. Some have been closed.
     pub(crate) socket_pairs: BTreeSet<[u64; 2]>,
+    /// The files that it has created by binding a Unix socket, each with that socket's inode.
+    pub(crate) socket_files: BTreeMap<FileKey, u64>,
     /// Whether it has asked for the credentials of the senders on any socket.
     pub(crate) passes_credentials: bool,
     pub(crate) streams: Streams,
@@ -106,6 +107,10 @@ copy_rules!(Tree {
         Ok(old.iter().map(|(&key, &ns)| (translate(key), ns)).collect())
     }),
     socket_pairs: socket_pairs,
+    socket_files: translated(|old, restorer| {
+        let new = |(&key, &inode)| (restorer.key(key), restorer.number(Numbered::Socket, inode));
+        Ok(old.iter().map(new).collect())
+    }),
     passes_credentials: same,
     streams: nested,
     pipes: nested,

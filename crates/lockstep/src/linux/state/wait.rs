@@ -6,17 +6,13 @@
 use std::os::fd::OwnedFd;
 
 use crate::linux::kernel::call::{Call, RESTART_IF_ASKED, RESTART_IF_UNHANDLED};
+use crate::linux::kernel::copying::{
+    Copyable, Refusal, Saved, Saver, constant, copy_rules, wrapped,
+};
 use crate::linux::kernel::ptrace::Signals;
 use crate::linux::kernel::{Id, Result};
 use crate::linux::models::clock::Deadline;
 use crate::linux::net::socket::Snapshot;
-use crate::linux::kernel::copying::copy_rules;
-use crate::linux::kernel::copying::Copyable;
-use crate::linux::kernel::copying::Refusal;
-use crate::linux::kernel::copying::Saved;
-use crate::linux::kernel::copying::Saver;
-use crate::linux::kernel::copying::constant;
-use crate::linux::kernel::copying::wrapped;
 
 /// Only a thread that waits before a call can be copied.
 pub(crate) const BUSY: &str = "one of its threads is not waiting in a system call";

@@ -119,6 +119,11 @@ impl Reader<'_> {
             allowed: messages.iter().map(|(text, _)| Accepted::containing(text)).collect(),
             results: table.get("results").map(|value| self.results(value)).transpose()?,
             selects_cases: table.contains_key(CASE),
+            reads_case: table
+                .get(CASE)
+                .map(|it| self.string(it))
+                .transpose()?
+                .is_some_and(|it| it.contains(CasePlaceholder::STDIN)),
             allows_failure: listed.is_some() || self.flag(table, "allow-failure")? == Some(true),
             runs_once: self.flag(table, "repeat")? == Some(false),
             localhost: table.get("localhost").map_or(Ok(Vec::new()), |it| self.hosts(it))?,
@@ -142,9 +147,16 @@ impl Reader<'_> {
             has_name |= placeholder != CasePlaceholder::Class && text.contains(written);
             text = text.replace(written, &format!("{{{written}}}"));
         }
+        let written = self.string(value)?;
+        let others = written.replace(CasePlaceholder::STDIN, "");
+        if others != written && CasePlaceholder::split(&others).is_some() {
+            let problem = "a command with {case.stdin} starts before its case is known, so it \
+                can't have another placeholder for the case";
+            return Err(self.error(value.span(), problem));
+        }
         if !has_name {
-            let expected = "a command with {case} in it, or {case.regex}, {case.go}, {case.pytest} \
-                or {case.junit}";
+            let expected = "a command with {case} in it, or {case.regex}, {case.go}, {case.pytest}, \
+                {case.junit} or {case.stdin}";
             return Err(self.expected(value, expected));
         }
         self.command(&Item::new(value.span(), DeValue::String(text.into())))

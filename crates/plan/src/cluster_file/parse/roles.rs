@@ -116,7 +116,8 @@ impl Reader<'_> {
         self.check_keys(table, "a host", &[&SERVER_KEYS[..], &ROLE_KEYS].concat())?;
         let mut role =
             Role { hosts, servers: vec![self.server(key, table, &[])?], ..Role::default() };
-        role.is_store = table.contains_key("builtin") || table.contains_key("state");
+        role.is_built_in = table.contains_key("builtin");
+        role.is_store = role.is_built_in || table.contains_key("state");
         for (key, value) in entries(table) {
             match key.get_ref().as_ref() {
                 "needs" => role.needs = self.role_indices(value)?,

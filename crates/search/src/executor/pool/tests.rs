@@ -90,7 +90,9 @@ fn there_are_no_more_threads_than_items_or_than_allowed() {
         parallel(
             threads(allowed),
             &Cancel::default(),
-            0..items, work, || (),
+            0..items,
+            work,
+            || (),
             collect(&mut Vec::new(), 99),
         )
         .unwrap();
@@ -106,7 +108,8 @@ fn a_long_item_lets_a_bounded_number_of_others_pass() {
         wait_until(|| item > 0 || finished.load(Ordering::SeqCst) >= window - 1);
         Ok(finished.fetch_add(1, Ordering::SeqCst))
     };
-    parallel(threads(2), &Cancel::default(), items, work, || (), |_| ControlFlow::Break(())).unwrap();
+    parallel(threads(2), &Cancel::default(), items, work, || (), |_| ControlFlow::Break(()))
+        .unwrap();
     assert_eq!(taken.get(), window);
 }
 
@@ -168,5 +171,6 @@ fn a_panic_reaches_the_caller_after_the_earlier_results() {
 #[should_panic(expected = "in the caller")]
 fn a_panic_of_the_caller_ends_the_threads() {
     let work = |item, _, cancel: &Cancel| if item == 0 { Ok(()) } else { endless(cancel) };
-    let _ = parallel(threads(3), &Cancel::default(), 0.., work, || (), |()| panic!("in the caller"));
+    let _ =
+        parallel(threads(3), &Cancel::default(), 0.., work, || (), |()| panic!("in the caller"));
 }

@@ -146,9 +146,15 @@ impl<'a> Steps<'a> {
         Some(Self { all, layout, end })
     }
 
-    /// The last moment at which the test has not sent the step with this index.
+    /// The last moment at which the test has not begun the step with this index. A server may give
+    /// up on a worker that waits for the first request of a connection.
     pub(super) fn before(&self, index: usize) -> Duration {
-        self.all.get(index).map_or(self.end, |step| step.at().saturating_sub(REACTION_TIME))
+        let Some(step) = self.all.get(index) else { return self.end };
+        let is_idle = |at: &Duration| {
+            self.all[..index].last().is_none_or(|last| last.replied_at().unwrap_or(last.at()) < *at)
+        };
+        let connected_at = step.exchange.connected_at.filter(is_idle);
+        connected_at.unwrap_or(step.at()).saturating_sub(REACTION_TIME)
     }
 
     /// When to hold the test, so that it does nothing after the steps before this index. An

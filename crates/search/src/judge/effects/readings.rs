@@ -57,7 +57,8 @@ impl Cut<'_> {
     /// The replay that reads the data.
     pub(super) fn plan(&self, wait: Wait) -> Plan {
         let mut plan = with_readings(self.plan.clone(), &[self.end_of(wait)]);
-        let limit = plan.time_limit;
+        // The test's launcher may be told this limit, so it should be the same in many replays.
+        let limit = Duration::from_secs((plan.time_limit.as_secs() + 1).next_power_of_two());
         self.hold(&mut plan, limit);
         plan
     }

@@ -3,9 +3,8 @@
 use glomers_plan::Plan;
 use glomers_run::CheckedPlan;
 
-use crate::executor::{ExecuteError, Executor};
+use crate::executor::{ExecuteError, Executor, Job};
 use crate::judge::Run;
-use crate::executor::Job;
 
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Sample {

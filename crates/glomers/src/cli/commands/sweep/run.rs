@@ -8,6 +8,7 @@ use std::sync::Arc;
 use glomers_platform::{shell, signals};
 use glomers_run::CheckedPlan;
 use glomers_run::cancel::Cancel;
+use glomers_search::executor::ExecuteError;
 use glomers_search::sweep::acceptance::Acceptance;
 use glomers_search::sweep::backlog::Backlog;
 use glomers_search::sweep::campaign::Campaign;
@@ -23,9 +24,8 @@ use super::{SweepArguments, is_interrupted};
 use crate::cli::error::CliError;
 use crate::cli::settings::Settings;
 use crate::cli::terminal::output;
-use crate::execution::seeds::{self, UnstoredRun};
 use crate::execution::caches;
-use glomers_search::executor::ExecuteError;
+use crate::execution::seeds::{self, UnstoredRun};
 
 /// A sweep gives up on a cluster that does not start in this many seeds. Each may take seconds.
 const MAX_FAILED_STARTS: u32 = 3;

@@ -75,7 +75,8 @@ impl Collector<'_> {
     ) -> Result<Option<(FileKey, usize)>, Refusal> {
         let key = key_of(&link.metadata()?);
         let Some(path) = self.paths.get(&key) else {
-            return require(link.read_link()?.is_dir(), "it has removed its directory").map(|()| None);
+            return require(link.read_link()?.is_dir(), "it has removed its directory")
+                .map(|()| None);
         };
         let kind = Kind::Named { origin: Origin::Own(path.into()), position: 0 };
         Ok(Some((key, self.push(OFlag::O_PATH, kind))))
@@ -197,7 +198,10 @@ impl Origin {
             Origin::Outside(path, key) => {
                 let file = open(path, flags)?;
                 let status = fstat(&file)?;
-                require((status.st_dev, status.st_ino) == *key, "a file that it reads has changed")?;
+                require(
+                    (status.st_dev, status.st_ino) == *key,
+                    "a file that it reads has changed",
+                )?;
                 file
             }
         };

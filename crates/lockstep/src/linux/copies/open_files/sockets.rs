@@ -5,7 +5,7 @@ use std::ffi::OsStr;
 use std::fs::{self, Metadata};
 use std::os::fd::OwnedFd;
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::{MetadataExt, lchown};
+use std::os::unix::fs::{FileTypeExt, MetadataExt, lchown};
 use std::path::{Path, PathBuf};
 
 use nix::libc;
@@ -16,7 +16,7 @@ use super::{MAX_UNREAD_BYTES, MUCH_UNREAD};
 use crate::linux::kernel::copying::{Numbered, Refusal, Restorer, require};
 use crate::linux::kernel::poll::has_event;
 use crate::linux::kernel::{sockets, sys};
-use crate::linux::models::handle::{FileKey, key_of};
+use crate::linux::models::handle::key_of;
 
 const BUFFERS: [i32; 2] = [libc::SO_SNDBUF, libc::SO_RCVBUF];
 const TIMEOUTS: [i32; 2] = [libc::SO_SNDTIMEO, libc::SO_RCVTIMEO];
@@ -31,8 +31,8 @@ pub(super) struct Socket {
 enum Role {
     /// It has no name and no peer, or the simulated network gives it those.
     Blank(SocketType),
-    /// With its file, unless its name is abstract.
-    Listener(SocketAddrUnix, Option<(PathBuf, Metadata)>),
+    /// It listens, or receives datagrams. It has a file unless its name is abstract.
+    Bound(SocketType, SocketAddrUnix, Option<(PathBuf, Metadata)>),
     Connected(End),
 }
 
@@ -49,17 +49,17 @@ struct End {
 }
 
 impl Socket {
-    /// `own` has the program's files.
+    /// `path` is where the file to which it was bound is now, if that is among the program's own.
     pub(super) fn of(
         file: &OwnedFd,
         is_simulated: bool,
-        own: &BTreeMap<FileKey, &Path>,
+        path: Option<&Path>,
     ) -> Result<Socket, Refusal> {
         let is_unix = sockopt::socket_domain(file)? == AddressFamily::UNIX;
         require(is_unix, "it has a socket of the real network")?;
         let option = |name| sys::socket_option::<1>(file, libc::SOL_SOCKET, name)[0];
         Ok(Socket {
-            role: Role::of(file, is_simulated, own)?,
+            role: Role::of(file, is_simulated, path)?,
             buffers: BUFFERS.map(option),
             timeouts: TIMEOUTS.map(|name| sockets::timeout_ns(file, name)),
             low_water: option(libc::SO_RCVLOWAT),
@@ -73,18 +73,14 @@ impl Socket {
         }
         sys::set_socket_option(file, libc::SOL_SOCKET, libc::SO_RCVLOWAT, self.low_water);
         let timeouts = TIMEOUTS.into_iter().zip(self.timeouts);
-        timeouts.filter_map(|(name, ns)| Some((name, ns?))).try_for_each(|(name, ns)| {
-            sockets::set_timeout_ns(file, name, ns)
-        })
+        timeouts
+            .filter_map(|(name, ns)| Some((name, ns?)))
+            .try_for_each(|(name, ns)| sockets::set_timeout_ns(file, name, ns))
     }
 }
 
 impl Role {
-    fn of(
-        file: &OwnedFd,
-        is_simulated: bool,
-        own: &BTreeMap<FileKey, &Path>,
-    ) -> Result<Role, Refusal> {
+    fn of(file: &OwnedFd, is_simulated: bool, path: Option<&Path>) -> Result<Role, Refusal> {
         let (kind, is_connected) = (sockopt::socket_type(file)?, net::getpeername(file).is_ok());
         if kind == SocketType::STREAM && is_connected {
             return End::of(file).map(Role::Connected);
@@ -94,15 +90,21 @@ impl Role {
         if is_simulated || address.is_unnamed() && !is_connected {
             return Ok(Role::Blank(kind));
         }
-        let is_listener = kind == SocketType::STREAM && sockopt::socket_acceptconn(file)?;
-        require(is_listener, "it has a Unix socket for datagrams, or one that doesn't listen")?;
-        let Some(path) = address.path_bytes().map(|it| PathBuf::from(OsStr::from_bytes(it)))
-        else {
-            return Ok(Role::Listener(address, None));
-        };
-        let metadata = path.symlink_metadata().ok().filter(|it| own.get(&key_of(it)) == Some(&&*path));
-        let refusal = || Refusal::new("it has bound a Unix socket to a relative or removed path");
-        Ok(Role::Listener(address, Some((path, metadata.ok_or_else(refusal)?))))
+        let is_waiting =
+            kind == SocketType::DGRAM && !is_connected || sockopt::socket_acceptconn(file)?;
+        require(is_waiting, "it has a Unix socket that is neither a stream nor waits for peers")?;
+        let found = path.and_then(|path| Some((path.to_owned(), path.symlink_metadata().ok()?)));
+        let found = found.filter(|(_, metadata)| metadata.file_type().is_socket());
+        if let Some(first) = path_of(&address) {
+            // Its copy is bound to the same path, and then renamed.
+            let is_free = path == Some(first) || first.symlink_metadata().is_err();
+            let is_usable = first.is_absolute() && first.parent().is_some_and(Path::is_dir);
+            require(
+                is_free && is_usable && found.is_some(),
+                "it has a Unix socket with a relative or removed path",
+            )?;
+        }
+        Ok(Role::Bound(kind, address, found))
     }
 }
 
@@ -157,7 +159,7 @@ pub(super) fn create(
         let file = match (&socket.role, all.remove(&inode)) {
             (_, Some(file)) => file,
             (Role::Blank(kind), _) => net::socket_with(family, *kind, flags, None)?,
-            (Role::Listener(address, file), _) => listen(address, file.as_ref(), restorer)?,
+            (Role::Bound(kind, address, file), _) => bind(*kind, address, file.as_ref(), restorer)?,
             (Role::Connected(end), _) => {
                 let (file, peer) = net::socketpair(family, SocketType::STREAM, flags, None)?;
                 match end.peer {
@@ -173,7 +175,7 @@ pub(super) fn create(
     }
     let ends = saved.iter().filter_map(|(inode, socket)| match &socket.role {
         Role::Connected(end) => Some((inode, end)),
-        Role::Blank(_) | Role::Listener(..) => None,
+        Role::Blank(_) | Role::Bound(..) => None,
     });
     for (inode, end) in ends.clone() {
         end.restore(&all[inode], end.peer.map_or_else(|| &closed_peers[inode], |it| &all[&it]))?;
@@ -184,19 +186,27 @@ pub(super) fn create(
     Ok(all)
 }
 
-fn listen(
+fn bind(
+    kind: SocketType,
     address: &SocketAddrUnix,
     file: Option<&(PathBuf, Metadata)>,
     restorer: &mut Restorer,
 ) -> Result<OwnedFd, Refusal> {
-    let socket = sockets::stream()?;
+    let socket = net::socket_with(AddressFamily::UNIX, kind, SocketFlags::CLOEXEC, None)?;
     file.map(|(path, _)| fs::remove_file(path)).transpose()?;
     net::bind(&socket, address)?;
-    net::listen(&socket, i32::MAX)?;
-    if let Some((path, old)) = file {
+    if kind != SocketType::DGRAM {
+        net::listen(&socket, i32::MAX)?;
+    }
+    if let Some(((path, old), first)) = file.zip(path_of(address)) {
+        fs::rename(first, path)?;
         lchown(path, Some(old.uid()), Some(old.gid()))?;
         fs::set_permissions(path, old.permissions())?;
         restorer.keys.insert(key_of(old), key_of(&path.symlink_metadata()?));
     }
     Ok(socket)
+}
+
+fn path_of(address: &SocketAddrUnix) -> Option<&Path> {
+    address.path_bytes().map(|bytes| Path::new(OsStr::from_bytes(bytes)))
 }

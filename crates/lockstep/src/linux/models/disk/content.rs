@@ -13,9 +13,9 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
 use super::shadow::Shadow;
+use crate::linux::kernel::copying::copy_rules;
 use crate::linux::models::handle::{chunks_of, data_in, link_to, read_padded, with_write_access};
 use crate::linux::models::rng::Rng;
-use crate::linux::kernel::copying::copy_rules;
 
 /// No file is longer than the largest `off_t`.
 pub(crate) const WHOLE_FILE: Range<u64> = 0..i64::MAX as u64;

@@ -9,9 +9,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+use crate::linux::kernel::copying::copy_rules;
 use crate::linux::models::handle::{Attributes, FileKey, Handle, if_found, key_of};
 use crate::linux::models::rng::Rng;
-use crate::linux::kernel::copying::copy_rules;
 
 /// A change holds descriptors, and each sync examines all changes. Beyond this number the oldest is
 /// committed, as when the journal of a real file system is full.
@@ -27,11 +27,7 @@ pub(super) struct Journal {
     pub(super) has_overflowed: bool,
 }
 
-copy_rules!(Journal {
-    changes: nested,
-    announced: nested,
-    has_overflowed: same,
-});
+copy_rules!(Journal { changes: nested, announced: nested, has_overflowed: same });
 
 #[derive(Debug)]
 pub(super) struct Change {
@@ -58,12 +54,7 @@ pub(super) struct Name {
     after: Option<FileKey>,
 }
 
-copy_rules!(Name {
-    directory: nested,
-    name: same,
-    before: nested,
-    after: optional_key,
-});
+copy_rules!(Name { directory: nested, name: same, before: nested, after: optional_key });
 
 impl Journal {
     /// `time` is the sequence number and the time of the call. Ignores names outside `roots`.

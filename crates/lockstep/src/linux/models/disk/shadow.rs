@@ -10,12 +10,8 @@ use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
+use crate::linux::kernel::copying::{Copyable, Refusal, Saved, Saver, wrapped};
 use crate::linux::models::handle::{copy_data, data_in, read_padded};
-use crate::linux::kernel::copying::Copyable;
-use crate::linux::kernel::copying::Refusal;
-use crate::linux::kernel::copying::Saved;
-use crate::linux::kernel::copying::Saver;
-use crate::linux::kernel::copying::wrapped;
 
 /// The content of a mapped file when it was last examined.
 #[derive(Debug)]

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, Metadata};
 use std::io;
+use std::ops::RangeInclusive;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -16,8 +17,8 @@ use nix::sys::stat::{UtimensatFlags, major, minor, utimensat};
 use nix::sys::time::TimeSpec;
 
 use super::replace_file;
-use crate::linux::models::handle::{FileKey, key_of};
 use crate::linux::kernel::copying::copy_rules;
+use crate::linux::models::handle::{FileKey, key_of};
 
 const NS_PER_S: i128 = 1_000_000_000;
 const FIRST_NUMBER: u64 = 1000;
@@ -139,7 +140,8 @@ impl Inodes {
         };
         inodes.exchange(changes);
         for (path, metadata, volume) in inodes.walk() {
-            let (key, modified) = (key_of(&metadata), stored_time(&metadata).unwrap_or(now_ns.into()));
+            let (key, modified) =
+                (key_of(&metadata), stored_time(&metadata).unwrap_or(now_ns.into()));
             inodes.inherited.extend((volume != Volume::OfRun).then_some((key, modified)));
             if let Some(&(device, number, created, changed)) =
                 known.get(path.as_os_str().as_encoded_bytes())
@@ -257,6 +259,18 @@ impl Inodes {
     /// Records a change of a file's content. Returns whether it is the program's own.
     pub(crate) fn modify(&mut self, key: FileKey, now_ns: u64) -> bool {
         self.change(key, now_ns).map(|inode| inode.modified = now_ns.into()).is_some()
+    }
+
+    /// Sets all times in this period to its start.
+    pub(crate) fn backdate(&mut self, period_ns: RangeInclusive<u64>) {
+        let period = i128::from(*period_ns.start())..=i128::from(*period_ns.end());
+        for Inode { accessed, modified, changed, created, .. } in self.files.values_mut() {
+            for time in [accessed, modified, changed, created] {
+                if period.contains(time) {
+                    *time = *period.start();
+                }
+            }
+        }
     }
 
     /// Records that a power failure has brought a removed file back, as another real file.

@@ -8,14 +8,10 @@ use std::ffi::CString;
 use nix::errno::Errno;
 use nix::libc;
 
+use crate::linux::kernel::copying::{
+    Copyable, Numbered, Refusal, Saved, Saver, constant, copy_rules,
+};
 use crate::linux::kernel::sys::system_v::{ObjectKind, OwnedObject, QueueName};
-use crate::linux::kernel::copying::copy_rules;
-use crate::linux::kernel::copying::Copyable;
-use crate::linux::kernel::copying::Numbered;
-use crate::linux::kernel::copying::Refusal;
-use crate::linux::kernel::copying::Saved;
-use crate::linux::kernel::copying::Saver;
-use crate::linux::kernel::copying::constant;
 
 #[derive(Debug, Default)]
 pub(crate) struct Objects {
@@ -24,10 +20,7 @@ pub(crate) struct Objects {
     queues: BTreeMap<Vec<u8>, QueueName>,
 }
 
-copy_rules!(Objects {
-    all: nested,
-    queues: empty("it has a message queue"),
-});
+copy_rules!(Objects { all: nested, queues: empty("it has a message queue") });
 
 #[derive(Debug)]
 pub(crate) struct Object {

@@ -11,9 +11,9 @@ use std::{mem, ptr};
 
 use super::lock;
 use super::paths::{as_path, below, bytes, shown};
+use crate::linux::kernel::copying::copy_rules;
 use crate::linux::models::handle::{FileKey, key_of};
 use crate::outcome::Notice;
-use crate::linux::kernel::copying::copy_rules;
 
 /// The file by which a tool marks a folder as its cache.
 pub(crate) const CACHE_TAG: &str = "CACHEDIR.TAG";

@@ -28,9 +28,9 @@ pub(super) use self::owner::Owner;
 use self::walk::Walk;
 use super::replace_file;
 use crate::linux::kernel::arch::PRIVATE_PREFIX_COUNT;
+use crate::linux::kernel::copying::copy_rules;
 use crate::outcome::Notice;
 use crate::used_files::{self, Use};
-use crate::linux::kernel::copying::copy_rules;
 
 pub(crate) const PROCESSES: &[u8] = b"/proc";
 
@@ -156,7 +156,14 @@ impl Paths {
             .filter(|_| !is_changed && !used_files::has_all_lookups());
         let layers = Layers::new(mounts, owner, covered.collect(), provided);
         let copier = Copier::default();
-        Paths { layers, copier, directory, covered_file, private_prefixes, has_used_neighbor: false }
+        Paths {
+            layers,
+            copier,
+            directory,
+            covered_file,
+            private_prefixes,
+            has_used_neighbor: false,
+        }
     }
 
     /// Resolves a path, and makes the copies that the call needs. `start` is the real path of the

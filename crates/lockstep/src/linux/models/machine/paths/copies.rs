@@ -13,10 +13,10 @@ use nix::libc::S_IWUSR;
 use super::layers::{Entry, Kind, Layer, Layers};
 use super::mounts::MountKind;
 use super::{Intent, as_path, shown};
+use crate::linux::kernel::copying::copy_rules;
 use crate::linux::kernel::errno_of;
 use crate::linux::models::handle::{FileKey, Handle, copy_data, key_of};
 use crate::outcome::Notice;
-use crate::linux::kernel::copying::copy_rules;
 
 /// Every host makes its copies again in every run.
 const MAX_BYTES: u64 = 1 << 30;
