@@ -5,6 +5,7 @@ mod beginners;
 mod book;
 mod browser;
 mod builtin_servers;
+mod caching;
 mod check_command;
 mod check_databases;
 mod check_traces;

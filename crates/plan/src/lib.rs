@@ -225,7 +225,7 @@ pub struct Load {
 impl Plan {
     /// The revision of the simulation's rules. It increases with each change that would alter a
     /// stored replay.
-    pub const REVISION: u32 = 8;
+    pub const REVISION: u32 = 9;
 
     /// The default plan of `glomers test -w <workload>`: five nodes with one client each, and five
     /// operations per second for a minute.

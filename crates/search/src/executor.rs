@@ -35,6 +35,9 @@ use self::progress::Progress;
 /// Runs under virtual time never wait, so more threads would only take memory and delay the
 /// reaction to a signal.
 const MAX_THREADS_PER_CPU: usize = 4;
+/// Each thread has a cache of its own, and its first run boots. For this many items, that takes
+/// longer than to run them all on a thread that has a cache.
+const FEW_ITEMS: usize = 8;
 
 /// The nodes under test.
 pub trait Nodes {
@@ -50,6 +53,11 @@ pub trait Nodes {
     /// As [`host`](Self::host).
     fn host_from_boot(&self, plan: &Plan) -> Result<Hosted, RunError> {
         self.host(plan)
+    }
+
+    /// Whether an earlier run on this thread has left a cache.
+    fn has_cache(&self) -> bool {
+        false
     }
 
     /// Each thread of a pool calls it after its last run.
@@ -240,8 +248,11 @@ impl<'a> Executor<'a> {
         work: impl Fn(I, &Executor<'_>) -> Result<T, ExecuteError> + Sync,
         on_result: impl FnMut(T) -> ControlFlow<()>,
     ) -> Result<(), ExecuteError> {
+        let items = items.into_iter();
+        let stays =
+            items.size_hint().1.is_some_and(|most| most <= FEW_ITEMS) && self.nodes().has_cache();
         let (nodes, threads) = match &self.nodes {
-            Hosts::OnThreads(nodes, threads) if threads.get() > 1 => (&**nodes, *threads),
+            Hosts::OnThreads(nodes, threads) if threads.get() > 1 && !stays => (&**nodes, *threads),
             _ => return pool::sequential(&self.cancel, items, |item| work(item, self), on_result),
         };
         let mode = self.mode;

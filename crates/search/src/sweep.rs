@@ -69,7 +69,7 @@ use crate::service::results::case_results;
 
 /// Increases whenever the same options and seed give a different run or verdict than in an earlier
 /// release. Results of different generations must not be counted together.
-pub const GENERATION: u32 = 7;
+pub const GENERATION: u32 = 8;
 
 /// The outcome of one run of a sweep.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

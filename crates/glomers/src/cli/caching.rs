@@ -44,23 +44,17 @@ fn describe(usage: &Usage) -> Vec<String> {
     let Usage { runs, audits, boots, copies, failed_copies, templates, .. } = *usage;
     let mut lines = Vec::new();
     if boots > 0 {
-        lines.push(format!(
-            "The cache shortened {}, and {audits} were repeated from a boot. Hosts booted {}, and \
-             were copied {} from {}; {} failed.",
-            count(runs, "run"),
-            count(boots, "time"),
-            count(copies, "time"),
-            count(templates, "template"),
-            count(failed_copies, "attempt"),
-        ));
         let [new, repeated, copying] =
             [usage.new, usage.repeated, usage.copying].map(|time| time.as_secs_f64());
-        lines.push(format!(
-            "New steps took {new:.1} s, repeated ones {repeated:.1} s, and copying {copying:.1} s."
-        ));
+        lines.extend([
+            "The cache of hosts:".to_owned(),
+            format!("  runs    {runs} shortened, {audits} repeated from a boot"),
+            format!("  hosts   {boots} booted, {copies} copied, {failed_copies} failed copies, {templates} templates"),
+            format!("  time    {new:.1} s new steps, {repeated:.1} s repeated steps, {copying:.1} s copying"),
+        ]);
     }
     let refusal = |(sentence, times): (&String, &u64)| {
-        format!("{} ({}).", escape(sentence), count(*times, "time"))
+        format!("  {} ({}).", escape(sentence), count(*times, "time"))
     };
     lines.extend(usage.refusals.iter().map(refusal));
     lines

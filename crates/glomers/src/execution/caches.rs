@@ -3,7 +3,7 @@
 //! A command opens the caches before its first run. If an audit spoils them, it is repeated
 //! without them.
 
-use std::cell::Cell;
+use std::cell::RefCell;
 use std::num::NonZero;
 use std::path::Path;
 use std::sync::{PoisonError, RwLock};
@@ -24,7 +24,7 @@ static OPEN: RwLock<Option<Caches>> = RwLock::new(None);
 
 thread_local! {
     /// Empty during a run that uses it.
-    static WORKPLACE: Cell<Option<Workplace>> = const { Cell::new(None) };
+    static WORKPLACE: RefCell<Option<Workplace>> = const { RefCell::new(None) };
 }
 
 #[derive(Clone)]
@@ -73,9 +73,14 @@ pub(crate) fn leave_thread() {
     WORKPLACE.take();
 }
 
-/// The ledger of the open caches.
+/// Whether this thread has a cache.
+pub(crate) fn is_on_thread() -> bool {
+    WORKPLACE.with_borrow(Option::is_some)
+}
+
+/// The ledger of the open caches, if they have shortened a run or are spoiled.
 pub(crate) fn ledger() -> Option<Ledger> {
-    current().map(|caches| caches.ledger)
+    current().map(|caches| caches.ledger).filter(|it| it.usage().runs > 0 || it.is_spoiled())
 }
 
 /// The cache of the test mode, which applies to every run.

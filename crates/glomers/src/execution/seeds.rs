@@ -103,7 +103,7 @@ impl UnstoredRun {
     /// run's plan.
     pub(crate) fn store(self, request: &Request<'_>) -> Result<Report, TestError> {
         let Recording { real_time, leftovers, events, output } = self.run.record;
-        let ledger = caches::ledger().filter(|ledger| ledger.usage().runs > 0);
+        let ledger = caches::ledger();
         let concluded = Concluded { conclusion: self.run.conclusion, real_time, leftovers, ledger };
         super::in_new_directory(request, |directory, file| {
             let mut log = Log::create(directory)?;

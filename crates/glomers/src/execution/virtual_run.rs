@@ -40,6 +40,10 @@ impl Nodes for ProgramNodes<'_> {
         self.host_on(Disks::new().map_err(|source| system_error(plan, source))?, plan)
     }
 
+    fn has_cache(&self) -> bool {
+        caches::is_on_thread()
+    }
+
     fn leave_thread(&self) {
         caches::leave_thread();
     }

@@ -69,7 +69,7 @@ fn shrink_parallel(
     let shrinker =
         Shrinker::new(failed(true), &replay(LONG), &failure(), max_runs).expect("it fails");
     let shrunk = shrinker.run_with(&mut |_| {}, &mut |plans, see| {
-        pool::parallel(threads, cancel, plans, |plan, _, cancel| Ok(run(&plan, cancel)), see)
+        pool::parallel(threads, cancel, plans, |plan, _, cancel| Ok(run(&plan, cancel)), || (), see)
     });
     shrunk.expect("`run` has no errors").0
 }

@@ -189,8 +189,10 @@ impl Campaign {
     pub fn estimate(&self) -> Option<Estimate> {
         let PlanSize { trials: faults, seeds, .. } = self.size;
         // To read the data takes one more run for each fault, and some without faults.
-        let runs = faults as f64 * if self.setup.base.reads_state() { 3.0 } else { 1.0 };
-        (faults > 0).then_some(Estimate { faults, seeds, runs })
+        let runs_per_fault = if self.setup.base.reads_state() { 3.0 } else { 1.0 };
+        let survey = self.setup.survey().ok().filter(|_| self.setup.selects_cases);
+        let cases = survey.map_or(1, |survey| survey.cases.len());
+        (faults > 0).then_some(Estimate { faults, seeds, runs_per_fault, cases })
     }
 
     /// What the probe has learned.

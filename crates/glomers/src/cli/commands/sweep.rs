@@ -160,7 +160,7 @@ impl SweepArguments {
         let identity = self.out.as_ref().map(describe).transpose()?;
         let known = self.out.as_ref().zip(identity.as_ref());
         let known = known.and_then(|(path, identity)| identity.probe_in(path));
-        let Probed { subject, is_nondeterministic, mean_run } = match known {
+        let Probed { subject, is_nondeterministic, durations } = match known {
             Some(subject) => Probed { subject, ..Probed::default() },
             None => match self.probe(&plan, &limits, &settings) {
                 Ok(probed) => probed,
@@ -179,8 +179,8 @@ impl SweepArguments {
         self.seeds.end = self.seeds.end.max(self.seeds.start + shard.count);
         let test =
             Test { plan, campaign, settings, acceptance, identity, shard, is_nondeterministic };
-        self.announce_plan(&test, mean_run);
-        let swept = self.run_seeds(&test, budget)?;
+        let pace = self.announce_plan(&test, durations);
+        let swept = self.run_seeds(&test, budget, pace)?;
         self.report(&test, swept)
     }
 

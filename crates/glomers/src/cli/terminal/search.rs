@@ -1,6 +1,8 @@
 //! The progress of a search that may take hours: a bar on a terminal, plain lines elsewhere.
 
+use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread::{self, ThreadId};
 use std::time::Duration;
 
 use glomers_platform::clock::Stopwatch;
@@ -10,6 +12,9 @@ use glomers_search::executor::progress::{Activity, Watcher, watched};
 
 use super::bar::Bar;
 use super::output;
+
+/// No probe has more runs.
+const MAX_DURATIONS: usize = 64;
 
 /// The shortest time between two lines in a file or a pipe.
 const LINE_INTERVAL: Duration = Duration::from_secs(10);
@@ -90,10 +95,10 @@ struct RunStatus {
     totals: Totals,
     /// When the totals were last updated.
     updated: Duration,
-    ended_runs: u32,
-    /// The sums of the times at which runs have begun and ended.
-    beginnings: Duration,
-    ends: Duration,
+    /// When the run of each thread has begun.
+    beginnings: HashMap<ThreadId, Duration>,
+    /// How long the first runs have taken.
+    durations: Vec<Duration>,
 }
 
 /// What a search has achieved so far.
@@ -116,9 +121,8 @@ impl RunProgress {
             runs_of_stage: 0,
             totals: Totals::default(),
             updated: Duration::ZERO,
-            ended_runs: 0,
-            beginnings: Duration::ZERO,
-            ends: Duration::ZERO,
+            beginnings: HashMap::new(),
+            durations: Vec::new(),
         })))
     }
 
@@ -151,10 +155,9 @@ impl RunProgress {
         (status.totals, status.updated) = (totals, status.stopwatch.elapsed());
     }
 
-    /// The mean real time of a run. No run may be in progress.
-    pub(crate) fn mean_run(&self) -> Option<Duration> {
-        let status = self.status();
-        status.ends.saturating_sub(status.beginnings).checked_div(status.ended_runs)
+    /// The real times of the first runs.
+    pub(crate) fn durations(&self) -> Vec<Duration> {
+        self.status().durations.clone()
     }
 
     fn status(&self) -> MutexGuard<'_, RunStatus> {
@@ -166,7 +169,7 @@ impl Watcher for RunProgress {
     fn run_begins(&self, activity: Option<Activity<'_>>) {
         let status = &mut *self.status();
         let now = status.stopwatch.elapsed();
-        status.beginnings += now;
+        status.beginnings.insert(thread::current().id(), now);
 
         let mut text = if let Some(activity) = activity {
             describe(activity)
@@ -189,8 +192,9 @@ impl Watcher for RunProgress {
 
     fn run_ends(&self) {
         let status = &mut *self.status();
-        status.ends += status.stopwatch.elapsed();
-        status.ended_runs += 1;
+        let began = status.beginnings.remove(&thread::current().id());
+        let duration = began.map(|began| status.stopwatch.elapsed().saturating_sub(began));
+        status.durations.extend(duration.filter(|_| status.durations.len() < MAX_DURATIONS));
     }
 }
 

@@ -53,7 +53,8 @@ fn the_work_of_an_embedded_application_precedes_its_fixtures() {
     ];
     let survey = Survey { points, ..Survey::default() };
     let mut ranking = Ranking::new(&survey, false);
-    let mut pass = |index: usize, action| ranking.trial(&survey.points[index], action).pass;
+    let dest = PlannedHost::node(&"db".into());
+    let mut pass = |index: usize, action| ranking.trial(&survey.points[index], action, &dest).pass;
 
     let (likely, rest) = (Pass::Likely, Pass::Rest);
     assert_eq!(
@@ -61,4 +62,20 @@ fn the_work_of_an_embedded_application_precedes_its_fixtures() {
         [likely, rest, Pass::First, rest]
     );
     assert_eq!([0, 1, 2, 3].map(|it| pass(it, Action::LoseRequest)), [rest, likely, likely, rest]);
+}
+
+#[test]
+fn a_point_that_another_case_has_had_and_a_built_in_servers_power_failure_come_last() {
+    let order = write("api", "db", "INSERT INTO orders", within("POST /orders"));
+    let again =
+        Point { context: Context { repetition: 1, ..order.context.clone() }, ..order.clone() };
+    let survey = Survey { points: vec![order, again], ..Survey::default() };
+    let mut ranking = Ranking::new(&survey, false);
+    let mut pass = |index: usize, action, is_built_in| {
+        let dest = PlannedHost { is_built_in, ..PlannedHost::node(&"db".into()) };
+        ranking.trial(&survey.points[index], action, &dest).pass
+    };
+
+    assert_eq!([0, 1].map(|it| pass(it, Action::LoseReply, true)), [Pass::First, Pass::Last]);
+    assert_eq!([false, true].map(|it| pass(0, Action::CutPower, it)), [Pass::Likely, Pass::Last]);
 }

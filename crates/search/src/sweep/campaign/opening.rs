@@ -21,8 +21,10 @@ pub struct Estimate {
     pub faults: usize,
     /// This many seeds have them all.
     pub seeds: u64,
-    /// Their cost without any findings, in mean runs of the probe.
-    pub runs: f64,
+    /// The mean number of runs for a fault without a finding.
+    pub runs_per_fault: f64,
+    /// A fault runs one of this many parts of the suite.
+    pub cases: usize,
 }
 
 /// The passes follow each other. Within one, the strategies take turns by their weights. One round

@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use glomers_plan::Plan;
 use glomers_protocol::text::count;
-use glomers_search::executor::Executor;
+use glomers_search::executor::{ExecuteError, Executor};
 use glomers_search::service::baseline::ProbeError;
+use glomers_search::sweep::campaign::Estimate;
 use glomers_search::sweep::limits::Limits;
 use glomers_search::sweep::probe::{Subject, is_nondeterministic, probe};
 
@@ -17,6 +18,7 @@ use crate::cli::settings::Settings;
 use crate::cli::terminal::bar::Bar;
 use crate::cli::terminal::output;
 use crate::cli::terminal::search::{RunProgress, rough_time};
+use crate::execution::caches;
 
 /// The result of a probe.
 #[derive(Default)]
@@ -24,8 +26,8 @@ pub(super) struct Probed {
     pub(super) subject: Subject,
     /// Whether two runs of one plan have differed.
     pub(super) is_nondeterministic: bool,
-    /// The mean real time of its runs, if it has shown their progress.
-    pub(super) mean_run: Option<Duration>,
+    /// The real times of its runs, if it has shown their progress.
+    pub(super) durations: Vec<Duration>,
 }
 
 impl SweepArguments {
@@ -47,7 +49,7 @@ impl SweepArguments {
         let progress = RunProgress::of_stage("sweep", stage);
         let probed =
             self.probe_with(plan, limits, &progress.watch(settings.executor(self.jobs)))?;
-        Ok(Probed { mean_run: progress.mean_run(), ..probed })
+        Ok(Probed { durations: progress.durations(), ..probed })
     }
 
     fn probe_with(
@@ -60,17 +62,24 @@ impl SweepArguments {
         // For a single seed, the check would be a large part of the time.
         let is_nondeterministic =
             self.seeds.end - self.seeds.start > 1 && is_nondeterministic(plan, &subject, executor)?;
-        Ok(Probed { subject, is_nondeterministic, mean_run: None })
+        if let Some(ledger) = caches::ledger().filter(|_| is_nondeterministic) {
+            ledger.spoil("two runs of one plan have differed, which a cache would hide".to_owned());
+            return Err(ExecuteError::SpoiledCache.into());
+        }
+        Ok(Probed { subject, is_nondeterministic, durations: Vec::new() })
     }
 
-    /// Prints the size of a service's plan and its estimated time, except for a single seed.
-    pub(super) fn announce_plan(&self, test: &Test, mean_run: Option<Duration>) {
+    /// Prints the size of a service's plan and its estimated time, except for a single seed. Returns
+    /// the time per seed.
+    pub(super) fn announce_plan(&self, test: &Test, durations: Vec<Duration>) -> Option<Duration> {
         let estimate = test.campaign.estimate().filter(|_| self.seeds.end - self.seeds.start > 1);
-        let Some((estimate, mean_run)) = estimate.zip(mean_run) else { return };
+        let (estimate, per_fault) =
+            estimate.and_then(|it| Some((it, time_per_fault(&it, durations)?)))?;
         let cpus = thread::available_parallelism().map_or(1, NonZero::get);
         let jobs = self.jobs.map_or(cpus, NonZero::get).min(cpus) as u64;
         let parallel = jobs.saturating_mul(test.shard.count).min(estimate.seeds).max(1);
-        let time = mean_run.mul_f64(estimate.runs / parallel as f64).max(Duration::from_secs(1));
+        let time =
+            per_fault.mul_f64(estimate.faults as f64 / parallel as f64).max(Duration::from_secs(1));
         let mut size = count(estimate.faults as u64, "fault");
         if self.shows_seeds(&test.plan) {
             size += &format!(" in {}", count(estimate.seeds, "seed"));
@@ -81,5 +90,22 @@ impl SweepArguments {
             count(jobs, "job"),
             if test.shard.count > 1 { " per shard" } else { "" },
         ));
+        Some(per_fault.div_f64(jobs as f64))
     }
+}
+
+/// `durations` are those of the probe's runs, which execute the whole suite.
+fn time_per_fault(estimate: &Estimate, mut durations: Vec<Duration>) -> Option<Duration> {
+    /// With copies, a fault takes about this many of the probe's quick runs.
+    const QUICK_RUNS: f64 = 1.5;
+    /// In a suite with more cases, most of a run's time is that of the other cases.
+    const FEW_CASES: f64 = 20.0;
+    let share = (FEW_CASES / estimate.cases as f64).min(1.0);
+    if caches::ledger().is_some() {
+        // The slow runs have booted, and the quickest may have ended at its first lost request.
+        durations.sort();
+        return Some(durations.get(1)?.mul_f64(QUICK_RUNS * share));
+    }
+    let mean = durations.iter().sum::<Duration>().checked_div(durations.len() as u32)?;
+    Some(mean.mul_f64(estimate.runs_per_fault))
 }

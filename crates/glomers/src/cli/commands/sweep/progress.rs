@@ -19,6 +19,8 @@ pub(super) struct Progress {
     /// The number of seeds, unless there is a budget.
     total: Option<u64>,
     budget: Option<Budget>,
+    /// The expected time per seed.
+    pace: Option<Duration>,
     stopwatch: Stopwatch,
     is_quiet: bool,
 }
@@ -40,6 +42,7 @@ impl Progress {
         workload: Option<&str>,
         seeds: u64,
         budget: Option<Budget>,
+        pace: Option<Duration>,
         is_quiet: bool,
     ) -> Self {
         let total = budget.is_none().then_some(seeds);
@@ -50,7 +53,7 @@ impl Progress {
             runs.update(Totals { left: budget.map(Budget::left), ..Totals::default() });
             Counter::Faults { runs, announced: Vec::new(), findings: 0 }
         };
-        Self { counter, total, budget, stopwatch: Stopwatch::start(), is_quiet }
+        Self { counter, total, budget, pace, stopwatch: Stopwatch::start(), is_quiet }
     }
 
     /// The executor for the seeds.
@@ -73,9 +76,14 @@ impl Progress {
         }
     }
 
-    /// The time of the remaining seeds, at the pace of the finished ones.
+    /// The time of the remaining seeds. The first ones start each case and read its data, so their
+    /// pace only gradually replaces the expected one.
     fn estimate(&self, done: u64) -> Option<Duration> {
-        let per_seed = self.stopwatch.elapsed().as_secs_f64() / done as f64;
+        const EXPECTED_SEEDS: u32 = 64;
+        let (time, seeds) =
+            self.pace.map_or((Duration::ZERO, 0), |it| (it * EXPECTED_SEEDS, EXPECTED_SEEDS));
+        let per_seed =
+            (time + self.stopwatch.elapsed()).as_secs_f64() / (u64::from(seeds) + done) as f64;
         Duration::try_from_secs_f64(per_seed * self.total?.saturating_sub(done) as f64).ok()
     }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
+use std::time::Duration;
 
 use glomers_platform::{shell, signals};
 use glomers_run::CheckedPlan;
@@ -90,7 +91,13 @@ impl SweepArguments {
         Ok((Some(file), results))
     }
 
-    pub(super) fn run_seeds(&self, test: &Test, budget: Option<Budget>) -> Result<Swept, CliError> {
+    /// `pace` is the expected time per seed.
+    pub(super) fn run_seeds(
+        &self,
+        test: &Test,
+        budget: Option<Budget>,
+        pace: Option<Duration>,
+    ) -> Result<Swept, CliError> {
         let Test { plan, campaign, settings, acceptance, shard, .. } = test;
         let (file, results) = self.open_file(test)?;
         let missing = results.missing(self.seeds.clone());
@@ -105,7 +112,7 @@ impl SweepArguments {
             test,
             swept: Swept::resume(results, acceptance),
             file: Ok(file),
-            progress: Progress::new(workload, shard.count_in(&missing), budget, self.quiet),
+            progress: Progress::new(workload, shard.count_in(&missing), budget, pace, self.quiet),
             invalid: 0,
             announced: BTreeSet::new(),
             failed_starts: plan.host_kind().has_servers().then_some(0),
