@@ -2,8 +2,8 @@
 //!
 //! `args` resolves all sources of options into typed arguments, `settings` holds the settings
 //! shared by a command's runs, `cluster` loads cluster files, `baseline` tries their tests without
-//! faults, `commands` has one file per command, `caching` runs one with copies of hosts, `help` lays
-//! out the help pages, and `terminal` prints.
+//! faults, `commands` has one file per command, `caching` runs one with copies of hosts, `help`
+//! lays out the help pages, and `terminal` prints.
 
 mod args;
 mod baseline;

@@ -65,8 +65,8 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// A runner gets the name of its case in a later step than its start, which all cases then share.
 /// Its launcher may begin a few milliseconds after the first operation.
 const HEAD_START: Duration = Duration::from_millis(5);
-/// With [fixed starts](Plan::has_fixed_starts), the last execution and the check begin at a multiple
-/// of this.
+/// With [fixed starts](Plan::has_fixed_starts), the last execution and the check begin at a
+/// multiple of this.
 const START_PERIOD: Duration = Duration::from_secs(5);
 
 /// An execution that begins as soon as its client is free.

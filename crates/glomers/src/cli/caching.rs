@@ -46,11 +46,13 @@ fn describe(usage: &Usage) -> Vec<String> {
     if boots > 0 {
         let [new, repeated, copying] =
             [usage.new, usage.repeated, usage.copying].map(|time| time.as_secs_f64());
+        let hosts = format!("{boots} booted, {copies} copied, {failed_copies} failed copies");
+        let steps = format!("{new:.1} s new steps, {repeated:.1} s repeated steps");
         lines.extend([
             "The cache of hosts:".to_owned(),
             format!("  runs    {runs} shortened, {audits} repeated from a boot"),
-            format!("  hosts   {boots} booted, {copies} copied, {failed_copies} failed copies, {templates} templates"),
-            format!("  time    {new:.1} s new steps, {repeated:.1} s repeated steps, {copying:.1} s copying"),
+            format!("  hosts   {hosts}, {templates} templates"),
+            format!("  time    {steps}, {copying:.1} s copying"),
         ]);
     }
     let refusal = |(sentence, times): (&String, &u64)| {

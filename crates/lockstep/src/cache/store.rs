@@ -89,7 +89,7 @@ impl Store {
         for root in roots {
             if self.in_use.insert(root.clone()) {
                 // It replaces only an empty directory.
-                let _written_anew = fs::rename(self.on_shelf(root), root);
+                let _written_again = fs::rename(self.on_shelf(root), root);
             }
         }
     }
@@ -105,7 +105,7 @@ impl Store {
 
     pub(super) fn end_run(&mut self) -> bool {
         for root in std::mem::take(&mut self.in_use) {
-            let _written_anew = fs::rename(&root, self.on_shelf(&root));
+            let _written_again = fs::rename(&root, self.on_shelf(&root));
         }
         self.limit_tapes();
         self.limit_templates();

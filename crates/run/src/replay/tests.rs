@@ -1,6 +1,6 @@
 use super::*;
 
-const PLAN: &str = r#"plan {"workload":"g-set","nodes":["n0","n1"],"concurrency":4,"rate_hz":5.0,"time_limit":{"secs":60,"nanos":0},"latency":{"mean_ms":0.0,"distribution":"constant"},"nemesis":[],"nemesis_interval":{"secs":10,"nanos":0},"nemesis_delay":{"secs":0,"nanos":0},"nemesis_kill_storage":"kept","availability":"none","recovery":{"secs":10,"nanos":0},"fail_fast":false,"expectations":[],"settings":{},"seed":7,"revision":8}"#;
+const PLAN: &str = r#"plan {"workload":"g-set","nodes":["n0","n1"],"concurrency":4,"rate_hz":5.0,"time_limit":{"secs":60,"nanos":0},"latency":{"mean_ms":0.0,"distribution":"constant"},"nemesis":[],"nemesis_interval":{"secs":10,"nanos":0},"nemesis_delay":{"secs":0,"nanos":0},"nemesis_kill_storage":"kept","availability":"none","recovery":{"secs":10,"nanos":0},"fail_fast":false,"expectations":[],"settings":{},"seed":7,"revision":9}"#;
 
 #[test]
 fn a_replay_is_read_as_it_was_written() {
@@ -24,7 +24,7 @@ fn a_replay_is_read_as_it_was_written() {
 #[test]
 fn a_replay_of_an_earlier_revision_gets_the_current_one() {
     let current: Replay = PLAN.parse().unwrap();
-    let earlier: Replay = PLAN.replace(r#","revision":8"#, "").parse().unwrap();
+    let earlier: Replay = PLAN.replace(r#","revision":9"#, "").parse().unwrap();
     assert_eq!(earlier, current);
     assert!(earlier.is_outdated() && !current.is_outdated());
 }

@@ -38,7 +38,7 @@ pub(super) struct SavedMemory {
     /// The memory that the original has written since its last fork.
     pub(super) private_bytes: usize,
     advice: Vec<(Range<u64>, [i32; 2])>,
-    /// The shared mappings and whether they may be written, until they are [detached](Self::detach).
+    /// The shared mappings and whether each is writable, until they are [detached](Self::detach).
     shared: Vec<(Mapping, bool)>,
     renewed: Vec<(Mapping, Source)>,
     /// The shared memory whose content this process restores.

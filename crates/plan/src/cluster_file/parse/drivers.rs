@@ -155,8 +155,8 @@ impl Reader<'_> {
             return Err(self.error(value.span(), problem));
         }
         if !has_name {
-            let expected = "a command with {case} in it, or {case.regex}, {case.go}, {case.pytest}, \
-                {case.junit} or {case.stdin}";
+            let expected = "a command with {case} in it, or {case.regex}, {case.go}, \
+                {case.pytest}, {case.junit} or {case.stdin}";
             return Err(self.expected(value, expected));
         }
         self.command(&Item::new(value.span(), DeValue::String(text.into())))

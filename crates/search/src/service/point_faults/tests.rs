@@ -69,7 +69,8 @@ fn a_point_that_another_case_has_had_and_a_built_in_servers_power_failure_come_l
     let order = write("api", "db", "INSERT INTO orders", within("POST /orders"));
     let again =
         Point { context: Context { repetition: 1, ..order.context.clone() }, ..order.clone() };
-    let survey = Survey { points: vec![order, again], ..Survey::default() };
+    let sync = Point { kind: PointKind::Sync, ..order.clone() };
+    let survey = Survey { points: vec![order, again, sync], ..Survey::default() };
     let mut ranking = Ranking::new(&survey, false);
     let mut pass = |index: usize, action, is_built_in| {
         let dest = PlannedHost { is_built_in, ..PlannedHost::node(&"db".into()) };

@@ -69,8 +69,8 @@ impl SweepArguments {
         Ok(Probed { subject, is_nondeterministic, durations: Vec::new() })
     }
 
-    /// Prints the size of a service's plan and its estimated time, except for a single seed. Returns
-    /// the time per seed.
+    /// Prints the size of a service's plan and its estimated time, except for a single seed.
+    /// Returns the time per seed.
     pub(super) fn announce_plan(&self, test: &Test, durations: Vec<Duration>) -> Option<Duration> {
         let estimate = test.campaign.estimate().filter(|_| self.seeds.end - self.seeds.start > 1);
         let (estimate, per_fault) =

@@ -49,7 +49,7 @@ impl Collector<'_> {
         inode: u64,
         may_write: bool,
     ) -> Result<Option<usize>, Refusal> {
-        // With overlayfs and Btrfs, a mapping has another device than its file.
+        // With overlayfs and Btrfs, the device of a mapping differs from that of its file.
         let named = Path::new(name).metadata().ok().and_then(|it| self.paths.get(&key_of(&it)));
         let unnamed = self.saved.unnamed.iter().find(|(key, file)| {
             key.1 == inode && name.ends_with(DELETED) && file.may_have_been_at(name)
