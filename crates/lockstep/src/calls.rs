@@ -47,6 +47,7 @@ pub(crate) enum Call<'a> {
 }
 
 #[derive(Debug, Clone, PartialEq)]
+#[cfg_attr(not(supervisor), expect(dead_code, reason = "only the supervisor has these calls"))]
 pub(crate) enum Reply {
     None,
     Printed(Output),

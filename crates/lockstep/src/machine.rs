@@ -19,7 +19,6 @@ use crate::folders::Folders;
 /// This needs no privileges and no namespaces, and it is not a sandbox. It costs a trap for each
 /// system call that takes a path.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[cfg_attr(not(supervisor), expect(dead_code, reason = "only the supervisor reads the fields"))]
 pub struct Machine {
     pub(crate) scratch: PathBuf,
     pub(crate) alias: Option<(PathBuf, PathBuf)>,

@@ -298,7 +298,6 @@ pub enum DatagramError {
 
 /// Something that arrives for an existing connection.
 #[derive(Debug, Clone, Copy, PartialEq)]
-#[cfg_attr(not(supervisor), expect(dead_code, reason = "only the supervisor has sockets"))]
 pub(crate) enum Arrival<'a> {
     Accepted,
     Data(&'a [u8]),

@@ -41,6 +41,7 @@ use super::loader::inbox::Inbox;
 use super::models::handle::FileKey;
 use super::state::tree::Tree;
 use super::state::wait::BUSY;
+use crate::linux::net::stack::Stack;
 use crate::program::Program;
 use crate::stalls::Stalling;
 
@@ -65,7 +66,7 @@ impl Template {
         check(tree)?;
         let mut saver = Saver::default();
         let state = tree.save(&mut saver)?;
-        let mut pairs = tree.net.as_ref().map_or(Ok(Vec::new()), |stack| stack.pairs())?;
+        let mut pairs = tree.net.as_ref().map_or(Ok(Vec::new()), Stack::pairs)?;
         pairs.extend(&tree.socket_pairs);
         let family = Family::of(&tree.tasks)?;
 

@@ -1,6 +1,5 @@
 //! The progress of a search that may take hours: a bar on a terminal, plain lines elsewhere.
 
-use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, ThreadId};
 use std::time::Duration;
@@ -96,7 +95,7 @@ struct RunStatus {
     /// When the totals were last updated.
     updated: Duration,
     /// When the run of each thread has begun.
-    beginnings: HashMap<ThreadId, Duration>,
+    beginnings: Vec<(ThreadId, Duration)>,
     /// How long the first runs have taken.
     durations: Vec<Duration>,
 }
@@ -121,7 +120,7 @@ impl RunProgress {
             runs_of_stage: 0,
             totals: Totals::default(),
             updated: Duration::ZERO,
-            beginnings: HashMap::new(),
+            beginnings: Vec::new(),
             durations: Vec::new(),
         })))
     }
@@ -169,7 +168,7 @@ impl Watcher for RunProgress {
     fn run_begins(&self, activity: Option<Activity<'_>>) {
         let status = &mut *self.status();
         let now = status.stopwatch.elapsed();
-        status.beginnings.insert(thread::current().id(), now);
+        status.beginnings.push((thread::current().id(), now));
 
         let mut text = if let Some(activity) = activity {
             describe(activity)
@@ -192,8 +191,8 @@ impl Watcher for RunProgress {
 
     fn run_ends(&self) {
         let status = &mut *self.status();
-        let began = status.beginnings.remove(&thread::current().id());
-        let duration = began.map(|began| status.stopwatch.elapsed().saturating_sub(began));
+        let began = status.beginnings.extract_if(.., |it| it.0 == thread::current().id()).next();
+        let duration = began.map(|(_, began)| status.stopwatch.elapsed().saturating_sub(began));
         status.durations.extend(duration.filter(|_| status.durations.len() < MAX_DURATIONS));
     }
 }

@@ -32,7 +32,7 @@ enum Role {
     /// It has no name and no peer, or the simulated network gives it those.
     Blank(SocketType),
     /// It listens, or receives datagrams. It has a file unless its name is abstract.
-    Bound(SocketType, SocketAddrUnix, Option<(PathBuf, Metadata)>),
+    Bound(SocketType, Box<SocketAddrUnix>, Option<(PathBuf, Metadata)>),
     Connected(End),
 }
 
@@ -104,7 +104,7 @@ impl Role {
                 "it has a Unix socket with a relative or removed path",
             )?;
         }
-        Ok(Role::Bound(kind, address, found))
+        Ok(Role::Bound(kind, Box::new(address), found))
     }
 }
 
