@@ -18,7 +18,7 @@ use glomers_world::cache::{Cache, Ledger, Usage};
 const TEST_VARIABLE: &str = "GLOMERS_TEST_COPIES";
 /// All caches together take at most one part in this many of the machine's memory.
 const PARTS_OF_MEMORY: usize = 4;
-const MAX_BYTES_PER_THREAD: usize = 2 << 30;
+const MAX_BYTES_PER_THREAD: usize = 4 << 30;
 
 static OPEN: RwLock<Option<Caches>> = RwLock::new(None);
 
@@ -51,7 +51,9 @@ enum Place {
 
 /// Lets the following runs use caches, on this thread and on `jobs` others.
 pub(crate) fn open(jobs: NonZero<usize>) {
-    let share = memory_bytes().map_or(0, |bytes| bytes / PARTS_OF_MEMORY / (jobs.get() + 1));
+    // A single job runs on this thread.
+    let threads = jobs.get() + usize::from(jobs.get() > 1);
+    let share = memory_bytes().map_or(0, |bytes| bytes / PARTS_OF_MEMORY / threads);
     let caches = Caches {
         ledger: Ledger::default(),
         bytes_per_thread: share.min(MAX_BYTES_PER_THREAD),

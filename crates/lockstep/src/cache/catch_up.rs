@@ -62,7 +62,7 @@ pub(super) fn restore(
             if entry.is_step() && unsaved >= left && untried >= price(origin) && !store.is_full() {
                 untried = Duration::ZERO;
                 if let Some(template) = freeze(cache, store, &tree, origin) {
-                    store.add_template(branch, index, template);
+                    store.add_template(branch, index, template, unsaved);
                     unsaved = Duration::ZERO;
                 }
             }
@@ -78,7 +78,7 @@ pub(super) fn save(cache: &Cache, tree: &Tree, position: &Position, unsaved: Dur
     let (store, Position { branch, index }) = (&mut *cache.store.borrow_mut(), position);
     let is_due = unsaved >= price(&branch.origin) * NEW_STEPS_FACTOR && !store.is_full();
     if is_due && let Some(template) = freeze(cache, store, tree, &branch.origin) {
-        store.add_template(branch, *index, template);
+        store.add_template(branch, *index, template, unsaved);
     }
     is_due
 }
@@ -94,7 +94,7 @@ fn begin(
     store.unshelve(&files.roots);
     for Position { branch, index } in target.ancestry() {
         let templates = branch.templates.borrow();
-        templates.range(..=index).for_each(|(_, kept)| kept.used_in.set(Some(store.run)));
+        templates.range(..=index).for_each(|(_, kept)| kept.used_in.set(store.run));
     }
     let mut stretches = Vec::new();
     for Position { branch, index } in target.ancestry() {

@@ -1,5 +1,5 @@
-//! The tapes, templates and files of one thread. Beyond its limit, it forgets those that no run has
-//! used for the longest time.
+//! The tapes, templates and files of one thread. Beyond its limit, it forgets the tapes that no run
+//! has used for the longest time, and the templates that save the least.
 
 use std::cell::Cell;
 use std::cmp::Reverse;
@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::time::Duration;
 
 use super::InitialFiles;
 use super::tape::{Branch, KeptTemplate, Origin, Position};
@@ -67,15 +68,17 @@ impl Store {
         self.branches.push(branch);
     }
 
-    pub(super) fn add_template(&mut self, branch: &Branch, index: usize, template: Template) {
+    pub(super) fn add_template(
+        &mut self,
+        branch: &Branch,
+        index: usize,
+        template: Template,
+        saves: Duration,
+    ) {
         let bytes = template.added_bytes();
         self.template_bytes += bytes;
-        let kept = KeptTemplate {
-            template,
-            made_in: self.run,
-            used_in: Cell::new(None),
-            bytes: Cell::new(bytes),
-        };
+        let kept =
+            KeptTemplate { template, saves, used_in: Cell::new(self.run), bytes: Cell::new(bytes) };
         branch.templates.borrow_mut().insert(index, Rc::new(kept));
     }
 
@@ -133,7 +136,7 @@ impl Store {
         }
     }
 
-    /// Those that no run has used go first. They share pages, so removing one makes others larger.
+    /// Templates share pages, so removing one makes the others larger.
     fn limit_templates(&mut self) {
         while self.is_full() {
             let mut all = Vec::new();
@@ -142,7 +145,7 @@ impl Store {
                 for (&index, kept) in branch.templates.borrow().iter() {
                     kept.bytes.set(kept.template.measure_bytes());
                     self.template_bytes += kept.bytes.get();
-                    all.push(((kept.used_in.get(), kept.made_in), Rc::clone(branch), index));
+                    all.push((kept.worth(self.run), Rc::clone(branch), index));
                 }
             }
             self.folder.free_unused();
@@ -155,7 +158,7 @@ impl Store {
                 return self.folder.free_unused();
             }
             // Measuring is slow, so this makes room for some more.
-            all.sort_by_key(|(uses, ..)| *uses);
+            all.sort_by(|one, other| one.0.total_cmp(&other.0));
             for (_, branch, index) in &all[..all.len().div_ceil(4)] {
                 branch.templates.borrow_mut().remove(index);
             }

@@ -50,9 +50,10 @@ pub(super) struct Entry {
 
 pub(super) struct KeptTemplate {
     pub(super) template: Template,
-    pub(super) made_in: u64,
-    /// The last run that has copied it, or a template after it.
-    pub(super) used_in: Cell<Option<u64>>,
+    /// The time of the steps since the template before it.
+    pub(super) saves: Duration,
+    /// The last run that has made or copied it, or has copied a template after it.
+    pub(super) used_in: Cell<u64>,
     pub(super) bytes: Cell<usize>,
 }
 
@@ -129,6 +130,14 @@ impl Position {
     /// This position, and then the one at which its branch begins, and so on.
     pub(super) fn ancestry(&self) -> impl Iterator<Item = &Position> {
         std::iter::successors(Some(self), |position| position.branch.parent.as_ref())
+    }
+}
+
+impl KeptTemplate {
+    /// The time that it saves per byte, if it is used as rarely as it has been until this run.
+    pub(super) fn worth(&self, run: u64) -> f64 {
+        let runs = run - self.used_in.get() + 1;
+        self.saves.as_secs_f64() / (self.bytes.get() + 1) as f64 / runs as f64
     }
 }
 
