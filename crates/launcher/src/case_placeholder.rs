@@ -16,7 +16,7 @@ pub enum CasePlaceholder {
     /// A selector for JUnit's `--select`.
     Junit,
     /// A hyphen. The command starts before its case is known, and reads the whole name from its
-    /// standard input. So all cases share its start.
+    /// standard input. So all cases share its start, or those of one [`Class`](Self::Class).
     Stdin,
 }
 

@@ -8,6 +8,9 @@ use glomers_protocol::Body;
 use glomers_world::Secrets;
 use serde::{Deserialize, Serialize};
 
+use crate::CasePlaceholder;
+use crate::suite::split_name;
+
 /// The first argument of the program when it is started as a launcher.
 pub const LAUNCHER_COMMAND: &str = "__launch-servers";
 
@@ -27,11 +30,23 @@ pub const STATE: &str = "data.state";
 pub const TERMINATE: &str = "terminate";
 
 /// The body of the message at which a launcher starts the command [`CASE`], which has
-/// [`{case.stdin}`](crate::CasePlaceholder::Stdin). The next request for [`RUN`] names its case.
+/// [`{case.stdin}`](CasePlaceholder::Stdin). The next request for [`RUN`] names its case.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Prestart {
-    /// As in the [`CaseRequest`].
-    pub results: Option<String>,
+    pub(crate) results: Option<String>,
+    /// Empty unless the command needs it.
+    pub(crate) class: String,
+}
+
+impl Prestart {
+    /// What must precede a request, if anything, for a command [`CASE`] with these placeholders.
+    pub fn of(request: &CaseRequest, placeholders: &[CasePlaceholder]) -> Option<Self> {
+        let case =
+            request.only.as_ref().filter(|_| placeholders.contains(&CasePlaceholder::Stdin))?;
+        let (class, _) = split_name(case, request.results.is_some());
+        let class = if placeholders.contains(&CasePlaceholder::Class) { class } else { "" };
+        Some(Self { results: request.results.clone(), class: class.to_owned() })
+    }
 }
 
 impl Body for Prestart {

@@ -11,6 +11,18 @@ pub const GROUP_SEPARATOR: &str = " › ";
 
 /// Follows a class of JUnit XML that has the usual separator `::` in it, as in nextest.
 pub const NESTED_CLASS_SEPARATOR: &str = " :: ";
+/// Separates a case's class from its name, in JUnit XML.
+pub(crate) const CLASS_SEPARATOR: &str = "::";
+
+/// The class or the groups of a case, and the rest of its name.
+pub(crate) fn split_name(case: &str, is_from_xml: bool) -> (&str, &str) {
+    if !is_from_xml {
+        return case.rsplit_once(GROUP_SEPARATOR).unwrap_or(("", case));
+    }
+    let nested =
+        case.split_once(NESTED_CLASS_SEPARATOR).filter(|it| it.0.contains(CLASS_SEPARATOR));
+    nested.or_else(|| case.split_once(CLASS_SEPARATOR)).unwrap_or(("", case))
+}
 
 /// The results of one execution.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -66,8 +66,8 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// Its launcher may begin a few milliseconds after the first operation.
 const HEAD_START: Duration = Duration::from_millis(5);
 /// With [fixed starts](Plan::has_fixed_starts), the last execution and the check begin at a
-/// multiple of this.
-const START_PERIOD: Duration = Duration::from_secs(5);
+/// multiple of this. Most faults and the recovery from them end before the first.
+const START_PERIOD: Duration = Duration::from_secs(30);
 
 /// An execution that begins as soon as its client is free.
 pub fn execution(thread: usize) -> PlannedOperation {
@@ -116,7 +116,7 @@ fn build(plan: &Plan) -> Workload {
         is_check_due: options.has_check,
         recovery: plan.recovery,
         due: Some(Time::ZERO),
-        period: plan.has_fixed_starts().then_some(START_PERIOD),
+        period: plan.has_fixed_starts().then(|| start_period(plan)),
         is_retrying: false,
     };
     let is_unchecked = rules.ending == test::Ending::Nothing
@@ -124,6 +124,11 @@ fn build(plan: &Plan) -> Workload {
     let launcher = Launcher { options, rules: plan.test_rules.clone() };
     let workload = Workload::new(runs, launcher);
     if is_unchecked { workload } else { workload.ending_with(ending) }
+}
+
+/// A recovery time that the user has chosen is a requirement, so it may grow only by a tenth.
+fn start_period(plan: &Plan) -> Duration {
+    if plan.load.waits_for_recovery { START_PERIOD } else { START_PERIOD.min(plan.recovery / 10) }
 }
 
 /// A history alone can't show whether a failed execution is a bug, so the verdict on a run comes
@@ -182,7 +187,7 @@ impl Generator for Ending {
             return Next::Done;
         }
         let period = self.period.filter(|_| !self.is_retrying);
-        let period_ns = period.map_or(1, |period| period.as_nanos() as u64);
+        let period_ns = period.map_or(0, |period| period.as_nanos() as u64).max(1);
         let start =
             |due: Time| Time::from_ns(due.max(context.now).as_ns().next_multiple_of(period_ns));
         let thread = match self.due.map(start) {
@@ -243,8 +248,7 @@ impl Client for Launcher {
         if let Some(hold) = intervention.hold.as_ref().and_then(Hold::period) {
             timeout = timeout.saturating_add(hold.end.saturating_sub(hold.start));
         }
-        let prestart = (is_run && options.reads_case && request.only.is_some())
-            .then(|| Prestart { results: options.results.clone() });
+        let prestart = Prestart::of(&request, &options.case_placeholders).filter(|_| is_run);
         Box::pin(async move {
             if let Some(prestart) = prestart {
                 connection.announce(&prestart, HEAD_START).await;

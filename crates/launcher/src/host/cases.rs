@@ -20,11 +20,9 @@ use glomers_world::Secrets;
 use self::junit::Results;
 use self::output::Output;
 pub(super) use self::reports::Reports;
-pub(super) use self::selection::select;
+pub(super) use self::selection::{select, select_class};
+use crate::suite::CLASS_SEPARATOR;
 use crate::{GROUP_SEPARATOR, NESTED_CLASS_SEPARATOR, ServerCommand};
-
-/// Separates a case's class from its name, in JUnit XML.
-const CLASS_SEPARATOR: &str = "::";
 
 /// Reads the results of one execution.
 pub(super) struct Reader {

@@ -20,8 +20,8 @@ use super::cases::{self, Reader, Reports};
 use super::process::{Process, log};
 use super::{clock, failure, stacks};
 use crate::{
-    Announcement, CASE, CHECK, CasePlaceholder, CaseRequest, CaseStatus, FailureStack, Prestart,
-    RUN, ServerCommand, SuiteEnd, SuiteReport, TERMINATE,
+    Announcement, CASE, CHECK, CaseRequest, CaseStatus, FailureStack, Prestart, RUN, ServerCommand,
+    SuiteEnd, SuiteReport, TERMINATE,
 };
 
 /// The tasks of a host.
@@ -102,11 +102,10 @@ impl Tasks {
         command.ok_or_else(|| io::Error::other(format!("there is no task {name:?}")))
     }
 
-    fn prestart(&mut self, Prestart { results }: Prestart) -> io::Result<()> {
-        let mut command = ServerCommand { name: RUN.to_owned(), ..self.command(CASE)?.clone() };
-        for argument in &mut command.arguments {
-            *argument = argument.replace(CasePlaceholder::STDIN, "-");
-        }
+    fn prestart(&mut self, Prestart { results, class }: Prestart) -> io::Result<()> {
+        // Otherwise the next request runs the whole suite, and says so.
+        let Ok(command) = cases::select_class(self.command(CASE)?, &class) else { return Ok(()) };
+        let command = ServerCommand { name: RUN.to_owned(), ..command };
         let reader = Reader::new(&command, results);
         let execution = Execution::start(command, Some(reader), self.is_root, Stdio::piped());
         self.prestarted.push_back(execution);

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use glomers_check::CompactSort;
+use glomers_launcher::CasePlaceholder;
 use glomers_protocol::NodeId;
 use glomers_world::{MachineModel, PublishedPort};
 
@@ -121,8 +122,8 @@ pub struct TestOptions {
     pub results: Option<String>,
     /// Whether it has the task `case`.
     pub selects_cases: bool,
-    /// Whether that task reads the name of its case from its standard input.
-    pub reads_case: bool,
+    /// The placeholders of that task.
+    pub case_placeholders: Vec<CasePlaceholder>,
     /// Whether `run` is executed only once in a run.
     pub runs_once: bool,
     /// The hosts that `localhost` prefers, if several listen on a port.

@@ -1,7 +1,31 @@
 // Makes Jest's runner, Circus, run only the selected cases, and each of them once.
 "use strict";
 
+const fs = require("node:fs");
 const { selects } = require("./glomers_selection.cjs");
+
+const caseDescriptor = process.env.GLOMERS_CASE_DESCRIPTOR;
+/** @type {string | undefined} */
+let onlyCase;
+
+/** @param {string} name as a report or Jest has it */
+function simplified(name) {
+  return name.replace(/\s+/g, " ").trim();
+}
+
+/**
+ * Waits for the name of the only case, if there is one. Until then, the runs of a file's cases are the same.
+ *
+ * @param {string} file
+ * @param {string[]} titles
+ */
+function isSelected(file, titles) {
+  if (caseDescriptor === undefined) {
+    return selects(file, titles);
+  }
+  onlyCase ??= fs.readFileSync(Number(caseDescriptor), "utf8").replace(/^.*? › /, "");
+  return simplified(titles.join(" ")) === simplified(onlyCase);
+}
 
 /**
  * @param {import("@jest/types").Circus.DescribeBlock} group
@@ -12,7 +36,7 @@ function skipUnselected(group, file, titles) {
   for (const child of group.children) {
     if (child.type === "describeBlock") {
       skipUnselected(child, file, [...titles, child.name]);
-    } else if (!selects(file, [...titles, child.name])) {
+    } else if (!isSelected(file, [...titles, child.name])) {
       child.mode = "skip";
     }
   }

@@ -3,7 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::{CLASS_SEPARATOR, GROUP_SEPARATOR, NESTED_CLASS_SEPARATOR};
+use super::CLASS_SEPARATOR;
+use crate::suite::split_name;
 use crate::{CasePlaceholder, ServerCommand, pattern};
 
 const SHELLS: [&str; 7] = ["ash", "bash", "dash", "fish", "ksh", "sh", "zsh"];
@@ -25,13 +26,24 @@ pub(in crate::host) fn select(
     case: &str,
     is_from_xml: bool,
 ) -> Result<ServerCommand, String> {
-    let (class, name) = if is_from_xml {
-        let nested =
-            case.split_once(NESTED_CLASS_SEPARATOR).filter(|it| it.0.contains(CLASS_SEPARATOR));
-        nested.or_else(|| case.split_once(CLASS_SEPARATOR)).unwrap_or(("", case))
-    } else {
-        case.rsplit_once(GROUP_SEPARATOR).unwrap_or(("", case))
-    };
+    fill_arguments(command, split_name(case, is_from_xml), is_from_xml)
+}
+
+/// The same for a command that reads the name of a case of this class from its standard input.
+pub(in crate::host) fn select_class(
+    command: &ServerCommand,
+    class: &str,
+) -> Result<ServerCommand, String> {
+    let arguments = command.arguments.iter().map(|it| it.replace(CasePlaceholder::STDIN, "-"));
+    let command = ServerCommand { arguments: arguments.collect(), ..command.clone() };
+    fill_arguments(&command, (class, ""), false)
+}
+
+fn fill_arguments(
+    command: &ServerCommand,
+    (class, name): (&str, &str),
+    is_from_xml: bool,
+) -> Result<ServerCommand, String> {
     let directory = command.directory.as_deref().unwrap_or(Path::new("."));
     let case = Case { class, name, is_from_xml, directory };
     let mut selected = command.clone();
@@ -98,7 +110,7 @@ impl Case<'_> {
             CasePlaceholder::Go => Ok(pattern::for_go(self.name)),
             CasePlaceholder::Pytest => self.pytest_id(),
             CasePlaceholder::Junit => self.junit_selector(),
-            CasePlaceholder::Stdin => Err("its command was not started in advance".to_owned()),
+            CasePlaceholder::Stdin => Err("its class can't be passed to the command".to_owned()),
         }
     }
 

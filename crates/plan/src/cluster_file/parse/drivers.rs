@@ -119,11 +119,7 @@ impl Reader<'_> {
             allowed: messages.iter().map(|(text, _)| Accepted::containing(text)).collect(),
             results: table.get("results").map(|value| self.results(value)).transpose()?,
             selects_cases: table.contains_key(CASE),
-            reads_case: table
-                .get(CASE)
-                .map(|it| self.string(it))
-                .transpose()?
-                .is_some_and(|it| it.contains(CasePlaceholder::STDIN)),
+            case_placeholders: placeholders(table.get(CASE).map_or(Ok(""), |it| self.string(it))?),
             allows_failure: listed.is_some() || self.flag(table, "allow-failure")? == Some(true),
             runs_once: self.flag(table, "repeat")? == Some(false),
             localhost: table.get("localhost").map_or(Ok(Vec::new()), |it| self.hosts(it))?,
@@ -142,19 +138,18 @@ impl Reader<'_> {
 
     /// The launcher replaces each [`CasePlaceholder`], so they are literal text here.
     fn case_command(&self, value: &Item<'_>) -> Result<Command, Mistake> {
-        let (mut text, mut has_name) = (self.string(value)?.to_owned(), false);
-        for (written, placeholder) in CasePlaceholder::ALL {
-            has_name |= placeholder != CasePlaceholder::Class && text.contains(written);
+        let mut text = self.string(value)?.to_owned();
+        let mut names = placeholders(&text);
+        names.retain(|placeholder| *placeholder != CasePlaceholder::Class);
+        for (written, _) in CasePlaceholder::ALL {
             text = text.replace(written, &format!("{{{written}}}"));
         }
-        let written = self.string(value)?;
-        let others = written.replace(CasePlaceholder::STDIN, "");
-        if others != written && CasePlaceholder::split(&others).is_some() {
-            let problem = "a command with {case.stdin} starts before its case is known, so it \
-                can't have another placeholder for the case";
+        if names.len() > 1 && names.contains(&CasePlaceholder::Stdin) {
+            let problem = "a command with {case.stdin} starts before its case is known, so its \
+                only other placeholder for the case can be {class}";
             return Err(self.error(value.span(), problem));
         }
-        if !has_name {
+        if names.is_empty() {
             let expected = "a command with {case} in it, or {case.regex}, {case.go}, \
                 {case.pytest}, {case.junit} or {case.stdin}";
             return Err(self.expected(value, expected));
@@ -184,4 +179,9 @@ impl Reader<'_> {
         self.environment(table, &mut environment)?;
         Ok(Task { run, environment, is_unprivileged: false, timeout: None })
     }
+}
+
+fn placeholders(command: &str) -> Vec<CasePlaceholder> {
+    let all = CasePlaceholder::ALL.into_iter();
+    all.filter_map(|(written, it)| command.contains(written).then_some(it)).collect()
 }
