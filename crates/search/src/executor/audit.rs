@@ -29,7 +29,7 @@ impl Executor<'_> {
         let Conclusion { trace_hash, facts, .. } = &booted.conclusion;
         ledger.count_audit();
         if *trace_hash != cached.trace_hash
-            || without_logs(&facts.account) != without_logs(&cached.facts.account)
+            || repeatable(&facts.account) != repeatable(&cached.facts.account)
         {
             ledger.spoil("a run has differed from its repetition from a boot".to_owned());
         }
@@ -41,7 +41,8 @@ pub(super) fn check(ledger: &Ledger) -> Result<(), ExecuteError> {
     if ledger.is_spoiled() { Err(ExecuteError::SpoiledCache) } else { Ok(()) }
 }
 
-/// Each run has its logs in another directory.
-fn without_logs(account: &Account) -> Account {
-    Account { logs: Vec::new(), ..account.clone() }
+/// Each run has its logs in another directory. Its work counts traps, a few of which depend on when
+/// the kernel reuses the number of a file.
+fn repeatable(account: &Account) -> Account {
+    Account { logs: Vec::new(), work: 0, ..account.clone() }
 }
