@@ -12,7 +12,7 @@ use glomers_search::executor::progress::{Activity, Watcher, watched};
 use super::bar::Bar;
 use super::output;
 
-/// No probe has more runs.
+/// Only the durations of a probe are used, so those of later runs are not kept.
 const MAX_DURATIONS: usize = 64;
 
 /// The shortest time between two lines in a file or a pipe.
