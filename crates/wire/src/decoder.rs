@@ -286,6 +286,7 @@ impl Stream {
     fn read_reply(&mut self, data: &[u8]) {
         match &mut self.session {
             Some(Session::MySql(session)) => session.read_reply(data),
+            Some(Session::Postgres(session)) => session.read_reply(data),
             None if self.requests == 0 => {
                 self.session = mysql::Session::detect(data).map(Session::MySql);
             }

@@ -107,6 +107,23 @@ fn a_statement_of_postgres_has_one_name_however_it_is_sent() {
 }
 
 #[test]
+fn a_sync_after_a_flush_commits_unless_a_transaction_block_is_open() {
+    for (status, is_commit) in [("ZI", true), ("ZT", false)] {
+        let mut wire = Wire::default();
+        wire.send(STARTUP);
+        wire.reply(&postgres(&[status]));
+        wire.ask(&postgres(&["P\0INSERT INTO a VALUES (1)\0", "DS\0", "H"]));
+        assert!(wire.ask(&postgres(&["S"])).content.is_preparation);
+
+        let insert = wire.ask(&postgres(&["B\0\0", "E\0", "H"]));
+        let [sync, again] = [(); 2].map(|()| wire.ask(&postgres(&["S"])));
+        assert_eq!(insert.name, "INSERT INTO a");
+        assert_eq!((sync.name == "COMMIT", sync.content.is_preparation), (is_commit, !is_commit));
+        assert!(again.content.is_preparation);
+    }
+}
+
+#[test]
 fn a_statement_of_mysql_is_found_by_its_number() {
     let mut wire = Wire::default();
     wire.reply(GREETING);

@@ -26,6 +26,10 @@ pub(super) struct Session {
     bound: Vec<Command>,
     /// The last statement, which further messages may continue by fetching or copying rows.
     latest: Option<Command>,
+    /// Whether statements were executed, whose implicit transaction only a `Sync` will commit.
+    is_uncommitted: bool,
+    /// Whether the server was in a transaction block when it was last ready.
+    is_in_block: bool,
 }
 
 impl Session {
@@ -63,10 +67,26 @@ impl Session {
                 output.executed.push(Command::new(name::of(message, output.secrets)));
             }
         }
+        if kind == SYNC
+            && self.is_uncommitted
+            && self.bound.is_empty()
+            && output.executed.is_empty()
+        {
+            output.executed.push(Command::new("COMMIT"));
+        }
         if matches!(kind, QUERY | FLUSH | SYNC | COPY_DATA | COPY_DONE) {
+            let is_flushed = self.is_uncommitted || kind == FLUSH && !self.bound.is_empty();
+            self.is_uncommitted = is_flushed && !self.is_in_block && !matches!(kind, QUERY | SYNC);
             output.executed.append(&mut self.bound);
         }
         Ok(rest)
+    }
+
+    /// Learns whether a transaction block is open, if a write ends with `ReadyForQuery`.
+    pub(super) fn read_reply(&mut self, data: &[u8]) {
+        if let [.., b'Z', 0, 0, 0, 5, status] = data {
+            self.is_in_block = *status != b'I';
+        }
     }
 
     fn bind(&mut self, command: Command) {
