@@ -11,7 +11,7 @@ use glomers_wire::commit_name::is_commit;
 use glomers_wire::name;
 
 use super::trial::{Action, ERRORS_OF_LEAK, Pass, Trial};
-use crate::service::survey::{Point, Survey};
+use crate::service::survey::{Context, Point, Survey};
 
 /// The order of the faults at one point, on the scale of the penalties for points.
 const RANKS: [usize; 8] = [0, 0, 1, 4, 8, 10, 12, 12];
@@ -51,14 +51,22 @@ pub(crate) fn trials(
     let is_fragile = plan.test_rules.habits.is_fragile && !plan.test_options().has_check;
     let mut ranking = Ranking::new(survey, is_fragile);
     let mut ranked = Vec::new();
+    let mut reads = BTreeSet::new();
     for point in &survey.points {
         let find = |name: &NodeId| hosts.iter().find(|host| host.name == *name);
         let Some((src, dest)) = find(&point.src).zip(find(&point.dest)) else { continue };
         let actions = actions(survey, point, [src, dest], may_lose_power(dest));
-        let count = if point.context.repetition == 0 { RANKS.len() } else { FAULTS_OF_REPETITION };
+        let Context { repetition, after, is_routine, .. } = &point.context;
+        let count = if *repetition == 0 { RANKS.len() } else { FAULTS_OF_REPETITION };
+
+        // In each further route that writes, a read is only lost once.
+        let is_read = point.kind != PointKind::Sync && !point.causes_sync && after.is_none();
+        let read = (&point.src, &point.dest, &point.words, &point.after_kill_of, *repetition);
+        let is_known = is_read && !reads.insert(read);
+        let is_useful = |it: &Action| *it == Action::LoseRequest && *repetition == 0 && !is_routine;
 
         for (rank, (action, is_possible)) in RANKS.into_iter().zip(actions).take(count) {
-            if is_possible {
+            if is_possible && (!is_known || is_useful(&action)) {
                 let trial = ranking.trial(point, action, dest);
                 ranked.push(((trial.pass, rank + ranking.penalty(point, &trial)), trial));
             }
@@ -141,10 +149,10 @@ impl<'a> Ranking<'a> {
         let leads_to_write = point.causes_sync && point.after_kill_of.is_none();
         if !is_first && (point.context.repetition > 0 || tests_built_in) {
             trial.pass = Pass::Last;
-        } else if self.may_be_fixture(point) {
-            trial.pass = if is_first { Pass::Likely } else { Pass::Rest };
         } else if is_first {
             trial.pass = Pass::First;
+        } else if self.may_be_fixture(point) {
+            trial.pass = Pass::Rest;
         } else if is_write || leads_to_write || point.kind == PointKind::Sync {
             trial.pass = Pass::Likely;
         } else if is_lost_request && self.may_feed_write(point) {

@@ -93,8 +93,10 @@ pub(crate) fn points(
         cases.iter().find(|case| case.execution.index > 0).map(|case| case.execution.start);
     let executed = Vec::from_iter((0..entries.len()).filter(|&index| is_executed(entries, index)));
     let writes = executed.iter().filter(|&&index| causes_sync(entries, index));
-    let writes = BTreeSet::from_iter(writes.map(|&index| words_of(&entries[index])));
     let enclosing = enclosing_requests(entries);
+    let writing_routes = writes.clone().filter_map(|&index| enclosing[index]).map(&words_of);
+    let writing_routes = BTreeSet::from_iter(writing_routes);
+    let writes = BTreeSet::from_iter(writes.map(|&index| words_of(&entries[index])));
 
     // A direct call has no connection that could fail.
     for index in executed.into_iter().filter(|&index| !entries[index].content.is_mark) {
@@ -120,9 +122,12 @@ pub(crate) fn points(
         context.has_sleep = case.is_some_and(|case| case.traffic.has_slept);
 
         let roles = (role(hosts, &entry.src), role(hosts, &entry.dest));
-        // Each route has its own code for the error of a write. A commit need not cause a sync.
+        // Each route has its own code for the error of a write, and for that of a read which may feed
+        // one. A commit need not cause a sync.
         let is_write = writes.contains(&words) || is_commit(&words);
-        let route = within.clone().filter(|_| !is_sync(entry) && is_write);
+        let route = within
+            .clone()
+            .filter(|it| !is_sync(entry) && (is_write || writing_routes.contains(it)));
         let request = (entry.kind, roles, words.clone(), context.after.clone(), route);
         context.within.clone_from(&within);
 

@@ -59,9 +59,16 @@ fn the_work_of_an_embedded_application_precedes_its_fixtures() {
     let (likely, rest) = (Pass::Likely, Pass::Rest);
     assert_eq!(
         [0, 1, 2, 3].map(|it| pass(it, Action::LoseReply)),
-        [likely, rest, Pass::First, rest]
+        [Pass::First, rest, Pass::First, rest]
     );
     assert_eq!([0, 1, 2, 3].map(|it| pass(it, Action::LoseRequest)), [rest, likely, likely, rest]);
+
+    let [fixture, _, order, ..] = &survey.points[..] else { unreachable!("it has five") };
+    let penalty = |point| {
+        let trial = Trial::new(Action::LoseReply, Some(point), Duration::ZERO);
+        ranking.penalty(point, &trial)
+    };
+    assert!(penalty(order) < penalty(fixture));
 }
 
 #[test]

@@ -73,3 +73,26 @@ fn each_route_has_its_own_commit_even_without_a_sync() {
     let routes = Vec::from_iter(commits.filter_map(|point| point.context.within));
     assert_eq!(routes, ["POST /orders", "POST /refunds"]);
 }
+
+#[test]
+fn a_read_is_a_point_of_its_own_in_each_route_that_writes() {
+    const READ: &str = "SELECT owner FROM sessions";
+    let mut entries = Vec::new();
+    let routes: [(_, &[_]); 3] =
+        [("GET /a", &[READ]), ("GET /b", &[READ]), ("POST /notes", &[READ, "COMMIT"])];
+    for (second, (route, statements)) in (7..).zip(routes) {
+        let mut call = request("GET", second).request;
+        (call.name, call.dest) = (route.to_owned(), "api".into());
+        entries.push(call.clone());
+        entries.extend(
+            queries(statements).into_iter().filter(|it| !is_sync(it) || it.name == "COMMIT"),
+        );
+        call.is_reply = true;
+        entries.push(call);
+    }
+
+    let reads =
+        points_of(&entries, &entries).into_iter().filter(|it| it.words.contains("sessions"));
+    let reads = Vec::from_iter(reads.map(|it| (it.context.within, it.occurrences.len())));
+    assert_eq!(reads, [(None, 2), (Some("POST /notes".to_owned()), 1)]);
+}
