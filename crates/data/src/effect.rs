@@ -31,6 +31,8 @@ pub enum Extent {
     Twice,
     /// Its writes have happened, but the data is not the usual one.
     Other,
+    /// The rules for noise hide all its changes, which take the place of the differences.
+    Unseen,
 }
 
 /// A request that a store commits.
@@ -67,7 +69,9 @@ impl Effect {
             && has_write(WriteOutcome::Missing)
             && !has_write(WriteOutcome::Added);
 
-        let extent = if has(Deviation::Repeated) {
+        let extent = if has(Deviation::Unseen) {
+            Extent::Unseen
+        } else if has(Deviation::Repeated) {
             Extent::Twice
         } else if remains.is_empty() {
             Extent::None
@@ -77,6 +81,20 @@ impl Effect {
             Extent::Other
         };
         Self { operation, extent, is_acknowledged, writes, differences, remains }
+    }
+
+    /// An operation whose `changes` are all unseen.
+    pub fn unseen(operation: String, changes: impl Iterator<Item = String>) -> Self {
+        let difference =
+            |table| Difference { table, field: None, deviation: Deviation::Unseen, counts: None };
+        Self {
+            operation,
+            extent: Extent::Unseen,
+            is_acknowledged: true,
+            writes: Vec::new(),
+            differences: changes.map(difference).collect(),
+            remains: Vec::new(),
+        }
     }
 
     /// The effect without the tables and fields whose names are `harmless`. `None` if the rest of
@@ -113,6 +131,7 @@ impl Effect {
             (Extent::Part, false) => "is half done",
             (Extent::Twice, _) => "takes effect twice",
             (Extent::Other, _) => "leaves unexpected data",
+            (Extent::Unseen, _) => "writes nothing that can be compared",
         };
         format!("{} {predicate}", self.operation)
     }

@@ -3,9 +3,11 @@
 //!
 //! In reading order:
 //!
-//! - `records` and [`values`]: the format of the data; [`data_name`]: its tables and fields;
+//! - `records`, `formats` and [`values`]: the data; [`schema`]: what a database says about it;
+//! - [`patterns`] and [`data_name`]: the names of its tables and fields;
 //! - [`reading`]: the data at one time, and how two readings differ;
-//! - [`noise`]: what varies without faults; [`comparison`]: the differences that remain;
+//! - [`noise`]: what varies without faults;
+//! - [`comparison`]: the differences that remain, and the self-test of that comparison;
 //! - [`Difference`] and [`DataCheck`]: what a comparison has found, and what it has left out;
 //! - [`Effect`]: what the differences say about an operation.
 
@@ -14,11 +16,14 @@
 pub mod comparison;
 pub mod data_name;
 pub mod effect;
+mod formats;
 pub mod noise;
 mod outcome;
+pub mod patterns;
 pub mod reading;
-pub mod records;
+mod records;
+pub mod schema;
 pub mod values;
 
 pub use self::effect::{Effect, Extent, Write, WriteOutcome};
-pub use self::outcome::{DataCheck, Deviation, Difference, Gap, IgnoredData, Variation};
+pub use self::outcome::{DataCheck, Deviation, Difference, Gap, IgnoredData, SelfTest, Variation};

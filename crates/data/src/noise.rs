@@ -1,84 +1,141 @@
 //! What differs between runs without faults, and so says nothing about a fault.
 //!
-//! These differences are noise:
-//!
-//! - a time that lies within the run, or has moved by less than the run has lasted;
-//! - a generated value, which differs in a run with another seed and clock;
-//! - a number from a sequence: a second execution writes another value, where both began alike;
-//! - a heartbeat: a number, a time or a generated value that also changes while the service idles.
-//!
-//! A generated field still counts if it is empty or zero, if its update is missing, if a value
-//! changes that the operation usually leaves alone, or if the operation has added the same amount
-//! to a number twice. A heartbeat counts only in that last case, and so does a time, if that amount
-//! is at least 30 s.
+//! | noise | the run that shows it |
+//! |---|---|
+//! | a time | It moves with the clock, in a run that begins later. |
+//! | a random value | It differs under another seed. |
+//! | a number from a sequence | A second execution writes another one, where both began alike. |
+//! | a heartbeat, a scheduled job | The service writes it while it [idles](idle). |
+//! | pending work | It is written after the operation begins, even without that operation. |
 //!
 //! A value that follows from the test's random input, such as a total, is compared exactly. It is
-//! treated as generated if the test sends other bytes under the fault, or if the test's host also
+//! treated as random if the test sends other bytes under the fault, or if the test's host also
 //! serves requests.
 
-use std::collections::BTreeSet;
+mod idle;
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::SignedDuration;
+
+pub(crate) use self::idle::IdleTable;
+use self::idle::Idling;
+use crate::patterns::parts;
 use crate::reading::{Data, Sides};
-use crate::records::{self, Record};
-use crate::values::{self, Clock};
+use crate::records::{FieldMap, ORDER, Record};
+use crate::values::{Clock, TimeFormat, signed};
 
-/// What the runs without faults have shown so far. By default, only times are noise.
+/// A shorter word may recur by chance.
+const MIN_TOKEN_CHARS: usize = 5;
+/// Any two small numbers may differ by about a minute, so they prove nothing about the clock.
+const MIN_COUNTED_TIME: SignedDuration = SignedDuration::from_secs(100_000_000);
+/// Under another seed, a write may happen this much earlier or later.
+const MAX_JITTER: SignedDuration = SignedDuration::from_secs(5);
+
+/// What the runs without faults have shown so far. By default, nothing is noise.
 #[derive(Debug, Default)]
 pub struct Noise {
     /// The words of keys that depend on the seed.
     pub random_words: BTreeSet<String>,
-    generated: BTreeSet<Field>,
+    pub(crate) times: FieldMap<TimeFormat>,
+    pub(crate) generated: FieldMap<Source>,
+    /// The words that are too random to occur twice by chance, such as the parts of a UUID.
+    pub(crate) tokens: BTreeSet<String>,
+    /// For each field that refers to earlier records by their numbers, the numbers of those records.
+    pub(crate) referents: FieldMap<BTreeSet<String>>,
     /// The fields that vary only with the test's input.
-    inputs: BTreeSet<Field>,
-    idle_writes: Vec<IdleWrite>,
+    inputs: FieldMap<()>,
+    pub(crate) idling: Idling,
     /// The fields that earlier requests write only after the operation has begun.
-    pending: BTreeSet<Field>,
-    /// Whether a store could not be read at that moment, so that any field may be pending.
+    pub(crate) pending: FieldMap<()>,
+    /// The data at that moment.
+    pub(crate) start: Option<Data>,
+    /// Whether a store could not be read then, so that any field may be pending.
     pub(crate) has_unknown_start: bool,
 }
 
-/// The names of a table and of a field.
-type Field = (String, String);
-
-/// A write that the service makes without any request.
-#[derive(Debug, PartialEq)]
-struct IdleWrite {
-    /// The table, and the fields that tell its record from others there.
-    like: Record,
-    /// The fields that it updates. `None` if it adds the record.
-    fields: Option<BTreeSet<String>>,
+/// Where a generated value comes from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Source {
+    Random,
+    Sequence,
 }
 
 impl Noise {
-    /// Compares the data at the same request of the test, under two seeds and two clocks.
-    pub fn learn_from_seed(&mut self, own: &Data, other: &Data) {
-        let tables = own.since(other, &BTreeSet::new());
-        let mut random_words = BTreeSet::new();
-        for (data, is_own) in [(other, true), (own, false)] {
-            let lines = data.stores.values().flat_map(|lines| lines.iter());
-            let vocabulary = BTreeSet::from_iter(lines.flat_map(|line| records::parts(line)));
+    /// Compares the data at the same request of the test, under two seeds and two clocks. Learns
+    /// only the names of the tables, and which fields are times.
+    pub fn learn_from_clock(&mut self, own: &Data, later: &Data) {
+        let tables = own.since(later, &BTreeSet::new());
+        for (data, is_own) in [(later, true), (own, false)] {
+            let vocabulary = BTreeSet::from_iter(data.words());
             let unique = tables.values().flat_map(|it| if is_own { &it.new } else { &it.old });
-            let words = unique.flat_map(|record| records::parts(&record.table));
-            random_words.extend(words.filter(|word| !vocabulary.contains(word)));
+            let words = unique.flat_map(|record| parts(&record.table));
+            self.random_words
+                .extend(words.filter(|it| !vocabulary.contains(it)).map(str::to_owned));
         }
-        self.random_words.extend(random_words.into_iter().map(str::to_owned));
 
-        self.generated = self.fields_of_seed(own, other);
+        for ((_, table), sides) in own.since(later, &self.random_words) {
+            for (field, values) in unique_values(&sides.new, &sides.old) {
+                let moves =
+                    |it: &TimeFormat| moves_with_clock(*it, &values, own.clock, later.clock);
+                if let Some(format) = TimeFormat::ALL.into_iter().find(moves) {
+                    self.times.insert(&table, field, format);
+                }
+            }
+        }
+    }
+
+    /// Learns the random values from the same two readings.
+    pub fn learn_from_seed(&mut self, own: &Data, other: &Data) {
+        self.generated = FieldMap::default();
+        for (table, field) in self.fields_of_seed(own, other) {
+            self.generated.insert(&table, &field, Source::Random);
+        }
+
+        // A time or a counter keeps its first digits under another seed.
+        let stems = BTreeSet::from_iter(other.words().filter_map(stem));
+        let tokens = own.words().filter(|word| stem(word).is_some_and(|it| !stems.contains(&it)));
+        self.tokens = tokens.map(str::to_owned).collect();
     }
 
     /// Compares the data again, with another seed and clock only for the servers. What is equal
     /// now follows from the test's input, such as a total of random prices.
     pub fn learn_from_servers(&mut self, own: &Data, other: &Data) {
-        let generated = self.fields_of_seed(own, other);
-        self.inputs = &self.generated - &generated;
-        self.generated = generated;
+        let of_any_host = std::mem::take(&mut self.generated);
+        for (table, field) in self.fields_of_seed(own, other) {
+            self.generated.insert(&table, &field, Source::Random);
+        }
+        for (table, field) in of_any_host.names() {
+            if !self.generated.contains(table, field) {
+                self.inputs.insert(table, field, ());
+            }
+        }
     }
 
-    fn fields_of_seed(&self, own: &Data, other: &Data) -> BTreeSet<Field> {
-        let shift = own.clock.now.abs_diff(other.clock.now);
-        let clock = Clock { elapsed: own.clock.elapsed + shift, ..own.clock };
-        let tables = own.since(other, &self.random_words).into_values();
-        tables.flat_map(|Sides { new, old }| varying_fields(&new, &old, clock)).collect()
+    fn fields_of_seed(&self, own: &Data, other: &Data) -> Vec<(String, String)> {
+        let delay = own.clock.elapsed + own.clock.now.abs_diff(other.clock.now);
+        let mut fields = Vec::new();
+        for ((_, table), sides) in own.since(other, &self.random_words) {
+            let mut varying = self.varying_fields(&sides.new, &sides.old, signed(delay));
+            if self.is_shuffled(&sides, &varying) {
+                varying.insert(ORDER.to_owned());
+            }
+            fields.extend(varying.into_iter().map(|field| (table.clone(), field)));
+        }
+        fields
+    }
+
+    /// Whether two readings have the same elements in another order, apart from `varying` fields.
+    fn is_shuffled(&self, sides: &Sides, varying: &BTreeSet<String>) -> bool {
+        let fixed = |record: &Record| {
+            let mut fields = record.fields.clone();
+            fields.retain(|name, _| !varying.contains(name) && !self.is_time(record, name));
+            fields
+        };
+        let [new, old] = [&sides.new_lists, &sides.old_lists].map(|lists| {
+            BTreeSet::from_iter(lists.iter().map(|list| Vec::from_iter(list.iter().map(fixed))))
+        });
+        new != old && new.iter().flatten().count() == old.iter().flatten().count()
     }
 
     /// Compares what an operation writes in two executions of the test. The second gets other
@@ -86,72 +143,85 @@ impl Noise {
     pub fn learn_from_repetition(&mut self, first: [&Data; 2], second: [&Data; 2]) {
         let [own, other] =
             [first, second].map(|[before, after]| after.since(before, &self.random_words));
-        let elapsed = first[1].clock.elapsed.max(second[1].clock.elapsed);
-        let clock = Clock { elapsed, ..first[1].clock };
+        let delay = signed(first[1].clock.elapsed.max(second[1].clock.elapsed));
+        let numberings = self.numberings(first[0], second[0]);
         for (table, own) in own {
-            if let Some(other) = other.get(&table)
-                && own.old.is_empty() == other.old.is_empty()
-            {
-                let before = varying_fields(&own.old, &other.old, clock);
-                let mut after = varying_fields(&own.new, &other.new, clock);
-                // The backlog of the first execution may leave another status in the second.
-                let has_digit = |value: &str| value.contains(|it: char| it.is_ascii_digit());
-                after.retain(|(_, name)| own.new.iter().any(|record| has_digit(record.get(name))));
-                self.generated.extend(&(&after - &before) - &self.inputs);
+            let Some(other) =
+                other.get(&table).filter(|it| it.old.is_empty() == own.old.is_empty())
+            else {
+                continue;
+            };
+            let (_, table) = table;
+            let before = self.varying_fields(&own.old, &other.old, delay);
+            for field in self.varying_fields(&own.new, &other.new, delay).difference(&before) {
+                let [values, others] = [&own, other].map(|sides| values_of(&sides.new, field));
+                // The backlog of the first execution may leave another status in the second; see
+                // `the_late_progress_of_a_job_is_no_noise`.
+                let has_digit = values.iter().any(|it| it.contains(|it: char| it.is_ascii_digit()));
+                let is_known =
+                    self.inputs.contains(&table, field) || self.generated.contains(&table, field);
+                if !has_digit || is_known {
+                    continue;
+                }
+                self.generated.insert(&table, field, Source::Sequence);
+                let is_target = |[old, new]: &&[BTreeSet<String>; 2]| {
+                    values.iter().any(|it| old.contains(*it))
+                        && others.iter().any(|it| new.contains(*it))
+                };
+                let targets = numberings.iter().filter(is_target);
+                self.referents.insert(
+                    &table,
+                    field,
+                    targets.flat_map(|it| it[0].clone()).collect(),
+                );
             }
         }
+    }
+
+    /// For each field that never repeats a value, its values in one reading, and the further ones
+    /// in a later reading.
+    fn numberings(&self, earlier: &Data, later: &Data) -> Vec<[BTreeSet<String>; 2]> {
+        let mut all = Vec::new();
+        for ((_, table), Sides { new, .. }) in later.since(earlier, &self.random_words) {
+            let fields = BTreeSet::from_iter(new.iter().flat_map(|record| record.fields.keys()));
+            let old = earlier.records_of(&table, &self.random_words);
+            for field in fields {
+                let values = [&old, &new].map(|records| values_of(records, field));
+                if values[0].is_disjoint(&values[1]) {
+                    all.push(values.map(|it| it.into_iter().map(str::to_owned).collect()));
+                }
+            }
+        }
+        all
     }
 
     /// Compares two readings of a service that has had no request between them.
     pub fn learn_from_idling(&mut self, earlier: &Data, later: &Data) {
-        for mut sides in later.since(earlier, &self.random_words).into_values() {
-            let pairs = sides.take_pairs(|_, _| true);
-            let mut updates = Vec::new();
-            for (new, old) in pairs {
-                // A word that changes, such as a status, shows the progress of a slow job.
-                let may_be_heartbeat = |name: &str| {
-                    let value = new.get(name);
-                    values::number(value).or(later.clock.time(value)).is_some()
-                        || self.is_generated(&new, name)
-                };
-                let fields = BTreeSet::from_iter(new.differing_fields(&old).map(str::to_owned));
-                if fields.iter().all(|name| may_be_heartbeat(name)) {
-                    updates.push((new, Some(fields)));
-                }
-            }
-
-            let additions = sides.new.into_iter().map(|record| (record, None));
-            for (mut like, fields) in updates.into_iter().chain(additions) {
-                like.fields.retain(|name, value| {
-                    let is_changing = self.generated.contains(&(like.table.clone(), name.clone()))
-                        || fields.iter().any(|it| it.contains(name));
-                    let is_name = values::number(value).or(later.clock.time(value)).is_none();
-                    is_name && !is_changing
-                });
-                let write = IdleWrite { like, fields };
-                if !self.idle_writes.contains(&write) {
-                    self.idle_writes.push(write);
-                }
-            }
-        }
+        let tables = later.since(earlier, &self.random_words).into_values();
+        let schema = later.schema(&self.random_words);
+        let duration = later.clock.elapsed.saturating_sub(earlier.clock.elapsed);
+        let is_varying = |record: &Record, field: &str| {
+            self.is_time(record, field) || self.generated.contains(&record.table, field)
+        };
+        self.idling = Idling::new(tables, &schema, duration, &is_varying);
     }
 
     /// Compares the data when an operation begins with what becomes of it without that operation.
     pub fn learn_from_pending_work(&mut self, at_start: Option<&Data>, later: &Data) {
-        self.has_unknown_start = at_start.is_none_or(|it| it.stores.len() < later.stores.len());
+        self.start = at_start.filter(|it| it.stores.len() >= later.stores.len()).cloned();
+        self.has_unknown_start = self.start.is_none();
         let Some(at_start) = at_start else { return };
+        let schema = later.schema(&self.random_words);
         for ((_, table), mut sides) in later.since(at_start, &self.random_words) {
-            let field = |name: &str| (table.clone(), name.to_owned());
-            for (new, old) in sides.take_pairs(|_, _| true) {
-                self.pending.extend(new.differing_fields(&old).map(field));
+            for (new, old) in sides.take_versions(&schema) {
+                new.differing_fields(&old).for_each(|it| self.pending.insert(&table, it, ()));
             }
             let added = sides.new.iter().flat_map(|record| record.fields.keys());
-            self.pending.extend(added.map(|name| field(name)));
+            added.for_each(|field| self.pending.insert(&table, field, ()));
+            if !sides.new_lists.is_empty() {
+                self.pending.insert(&table, ORDER, ());
+            }
         }
-    }
-
-    pub(crate) fn is_pending(&self, record: &Record, field: &str) -> bool {
-        self.pending.contains(&(record.table.clone(), field.to_owned()))
     }
 
     pub fn has_generated_fields(&self) -> bool {
@@ -162,45 +232,78 @@ impl Noise {
         !self.pending.is_empty()
     }
 
-    /// A heartbeat may create its record only after the operation has begun, and so with any id.
-    pub(crate) fn is_of_new_heartbeat(&self, record: &Record, field: &str) -> bool {
-        let is_heartbeat = self.idle_writes_of(record).any(|write| write.fields.is_some());
-        is_heartbeat && self.is_pending(record, field) && !self.is_updated_when_idle(record, field)
+    pub(crate) fn time_format(&self, record: &Record, field: &str) -> Option<TimeFormat> {
+        self.times.get(&record.table, field).copied()
     }
 
-    pub(crate) fn is_generated(&self, record: &Record, field: &str) -> bool {
-        self.generated.contains(&(record.table.clone(), field.to_owned()))
+    /// The value of a field, if it is a time.
+    pub(crate) fn time(&self, record: &Record, field: &str) -> Option<SignedDuration> {
+        self.time_format(record, field)?.read(record.get(field))
     }
 
-    /// Whether an idle service updates this field of such a record.
-    pub(crate) fn is_updated_when_idle(&self, record: &Record, field: &str) -> bool {
-        self.idle_writes_of(record).any(|write| write.fields.iter().any(|it| it.contains(field)))
+    pub(crate) fn is_time(&self, record: &Record, field: &str) -> bool {
+        self.time(record, field).is_some()
     }
 
-    /// Whether an idle service adds such records.
-    pub(crate) fn is_added_when_idle(&self, record: &Record) -> bool {
-        self.idle_writes_of(record).any(|write| write.fields.is_none())
-    }
-
-    fn idle_writes_of(&self, record: &Record) -> impl Iterator<Item = &IdleWrite> {
-        self.idle_writes.iter().filter(|IdleWrite { like, .. }| {
-            like.table == record.table
-                && like.fields.iter().all(|(name, value)| record.get(name) == value)
-        })
+    /// The fields that have other values in the second list of a table's records than in the first.
+    /// A time may differ by the `delay`.
+    fn varying_fields(
+        &self,
+        one: &[Record],
+        other: &[Record],
+        delay: SignedDuration,
+    ) -> BTreeSet<String> {
+        let (Some(first), [_, ..]) = (one.first(), other) else { return BTreeSet::new() };
+        let mut fields = unique_values(one, other);
+        fields.retain(|field, [own, _]| {
+            let Some(format) = self.time_format(first, field) else { return !own.is_empty() };
+            let others = values_of(other, field).into_iter().filter_map(|it| format.read(it));
+            let others = BTreeSet::from_iter(others);
+            let is_near = |time| others.range(time - delay..=time + delay).next().is_some();
+            !own.iter().all(|value| format.read(value).is_some_and(is_near))
+        });
+        fields.into_keys().map(str::to_owned).collect()
     }
 }
 
-/// The fields that have other values in the second list of a table's records than in the first.
-fn varying_fields(one: &[Record], other: &[Record], clock: Clock) -> BTreeSet<Field> {
-    let (Some(Record { table, .. }), [_, ..]) = (one.first(), other) else {
-        return BTreeSet::new();
+fn values_of<'a>(records: &'a [Record], field: &str) -> BTreeSet<&'a str> {
+    records.iter().map(|record| record.get(field)).collect()
+}
+
+/// For each field, the values that only the first records have, and those of only the second.
+fn unique_values<'a>(
+    one: &'a [Record],
+    other: &'a [Record],
+) -> BTreeMap<&'a str, [BTreeSet<&'a str>; 2]> {
+    let fields = BTreeSet::from_iter(one.iter().chain(other).flat_map(|it| it.fields.keys()));
+    let unique = |field: &'a String| {
+        let [own, others] = [one, other].map(|records| values_of(records, field));
+        (field.as_str(), [&own - &others, &others - &own])
     };
-    let mut names = BTreeSet::from_iter(one.iter().chain(other).flat_map(|it| it.fields.keys()));
-    names.retain(|name| {
-        let [own, others] =
-            [one, other].map(|all| BTreeSet::from_iter(all.iter().map(|it| it.get(name))));
-        let is_unmatched = |value: &&str| !others.iter().any(|it| clock.is_only_timing(value, it));
-        own.difference(&others).any(is_unmatched)
-    });
-    names.into_iter().map(|name| (table.clone(), name.clone())).collect()
+    fields.into_iter().map(unique).collect()
+}
+
+/// Whether a value of one run is about as much later in another as that run's clock. A large
+/// number may also move by a random amount, so it has less leeway than a timestamp.
+fn moves_with_clock(
+    format: TimeFormat,
+    [values, later_values]: &[BTreeSet<&str>; 2],
+    own: Clock,
+    later: Clock,
+) -> bool {
+    let shift = later.start() - own.start();
+    let (leeway, earliest) = match format {
+        TimeFormat::Iso => (signed(own.elapsed), SignedDuration::MIN),
+        TimeFormat::Count(_) => {
+            (MAX_JITTER + signed(own.elapsed.abs_diff(later.elapsed)), MIN_COUNTED_TIME)
+        }
+    };
+    let later_times = BTreeSet::from_iter(later_values.iter().filter_map(|it| format.read(it)));
+    let mut times = values.iter().filter_map(|it| format.read(it)).filter(|it| *it >= earliest);
+    times.any(|it| later_times.range(it + shift - leeway..=it + shift + leeway).next().is_some())
+}
+
+/// The length and the first half of a word, if it is long enough for a token.
+fn stem(word: &str) -> Option<(usize, &[u8])> {
+    (word.len() >= MIN_TOKEN_CHARS).then(|| (word.len(), &word.as_bytes()[..word.len() / 2]))
 }

@@ -27,18 +27,40 @@ pub enum Deviation {
     Repeated,
     Missing,
     Other,
+    /// A rule for noise would hide any of those.
+    Unseen,
 }
 
 /// How far the data was compared after one fault.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct DataCheck {
-    pub is_compared: bool,
-    /// Why it was not compared, or only in part.
+    /// Whether any of it was compared.
+    #[serde(rename = "is_compared")]
+    pub is_read: bool,
+    /// Why it was not compared, or only in part. The fault counts as compared only without any.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub gaps: BTreeSet<Gap>,
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub ignored: BTreeSet<IgnoredData>,
+    /// The request that the fault has met, if a rule for noise has cleared the fault.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub operation: Option<String>,
+    /// The self-test of that request with those rules.
+    #[serde(skip_serializing_if = "SelfTest::is_empty")]
+    pub self_test: SelfTest,
+}
+
+/// Which changes of an operation the comparison can see.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct SelfTest {
+    /// The tables to which it adds records or from which it removes some, and the updated fields.
+    pub changes: BTreeSet<String>,
+    /// Those that could be missing or repeated without a difference, each with the rule to blame.
+    pub unseen: BTreeSet<IgnoredData>,
+    /// Whether any change would give a difference if it were missing.
+    pub sees_any: bool,
 }
 
 /// A reason for a limited comparison, or for none. [`Gap::sentence`] describes each.
@@ -59,6 +81,9 @@ pub enum Gap {
     DirectCall,
     ConcurrentRequests,
     ShortWait,
+    ShortLife,
+    NoVariant,
+    Unseen,
 }
 
 /// A table or a field that has differed after a fault, but also does so without one.
@@ -72,8 +97,10 @@ pub struct IgnoredData {
 #[serde(rename_all = "kebab-case")]
 pub enum Variation {
     Time,
+    Refresh,
     Generated,
     Idle,
+    Pending,
 }
 
 impl Difference {
@@ -106,6 +133,7 @@ impl fmt::Display for Difference {
             (None, Deviation::Repeated) => write!(formatter, "`{name}` has changed more than once"),
             (None, Deviation::Missing) => write!(formatter, "`{name}` is not updated"),
             (None, Deviation::Other) => write!(formatter, "`{name}` has another value"),
+            (None, Deviation::Unseen) => write!(formatter, "`{name}` also varies without faults"),
         }
     }
 }
@@ -113,6 +141,28 @@ impl fmt::Display for Difference {
 impl DataCheck {
     pub fn omitted(gap: Gap) -> Self {
         Self { gaps: BTreeSet::from([gap]), ..Self::default() }
+    }
+
+    /// Records the rules that have cleared the fault, and what they hide of its operation.
+    pub fn clear(&mut self, ignored: BTreeSet<IgnoredData>, self_test: SelfTest) {
+        if !ignored.is_disjoint(&self_test.unseen) {
+            self.gaps.insert(Gap::Unseen);
+        }
+        self.ignored.extend(ignored);
+        self.self_test.changes.extend(self_test.changes);
+        self.self_test.unseen.extend(self_test.unseen);
+        self.self_test.sees_any |= self_test.sees_any;
+    }
+
+    /// Whether a rule has cleared the fault, although the rules hide all changes of its operation.
+    pub fn is_blind(&self) -> bool {
+        self.gaps.contains(&Gap::Unseen) && !self.self_test.sees_any
+    }
+}
+
+impl SelfTest {
+    pub fn is_empty(&self) -> bool {
+        self.changes.is_empty()
     }
 }
 
@@ -136,12 +186,16 @@ impl Gap {
             Self::DirectCall => {
                 ("half-done work and wrong values", "the test calls the database itself")
             }
-            Self::ConcurrentRequests => {
-                ("all but repeated writes", "the test had several requests in flight")
-            }
+            Self::ConcurrentRequests => (
+                "all but repeated writes",
+                "the test's concurrent requests can't be separated, or their order matters",
+            ),
             Self::ShortWait => {
                 ("late work in the test's process", "the test stops waiting too soon")
             }
+            Self::ShortLife => ("short-lived records", "they are gone too soon for a comparison"),
+            Self::NoVariant => ("wrong values", "a run with another seed does not get that far"),
+            Self::Unseen => ("some changes", "a rule for noise hides them"),
         };
         format!("{subject} after {faults}: {reason}")
     }
@@ -152,8 +206,10 @@ impl Variation {
     pub fn reason(self) -> &'static str {
         match self {
             Self::Time => "a time that only the delay has changed",
+            Self::Refresh => "a time that is only refreshed",
             Self::Generated => "varies between runs without faults",
             Self::Idle => "changes while the service is idle",
+            Self::Pending => "the work of earlier requests changes it too",
         }
     }
 }

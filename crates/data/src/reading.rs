@@ -5,7 +5,10 @@ use std::sync::Arc;
 
 use glomers_protocol::NodeId;
 
-use crate::records::{self, Record};
+use crate::formats;
+use crate::patterns::{parts, pattern};
+use crate::records::Record;
+use crate::schema::{Schema, is_data};
 use crate::values::Clock;
 
 /// Finding the counterpart of a record takes quadratic time, so it has only this many candidates.
@@ -18,11 +21,14 @@ pub struct Data {
     pub clock: Clock,
 }
 
-/// The records of one table that only one of two readings has. Both lists are sorted.
+/// The records of one table that only one of two readings has, in sorted order.
 #[derive(Debug, Default)]
 pub(crate) struct Sides {
     pub(crate) new: Vec<Record>,
     pub(crate) old: Vec<Record>,
+    /// All elements of the lists that differ, if only in their order.
+    pub(crate) new_lists: Vec<Vec<Record>>,
+    pub(crate) old_lists: Vec<Vec<Record>>,
 }
 
 /// A store and one of its tables.
@@ -39,27 +45,63 @@ impl Data {
         let mut tables = BTreeMap::<Table, Sides>::new();
         for (host, lines) in &self.stores {
             let Some(old_lines) = old.stores.get(host) else { continue };
-            let [new, old] = subtract(lines, old_lines).map(|lines| {
-                let records = lines.into_iter().flat_map(|it| records::parse(it, host.as_str()));
-                let mut records = Vec::from_iter(records);
-                records.sort_unstable();
-                records
-            });
-            for (is_new, records) in [true, false].into_iter().zip(subtract(&new, &old)) {
-                for Record { table, fields } in records {
-                    let table = records::pattern(table, random_words);
-                    let sides = tables.entry((host.clone(), table.clone())).or_default();
-                    let side = if is_new { &mut sides.new } else { &mut sides.old };
-                    side.push(Record { table, fields: fields.clone() });
+            let [new, old] = subtract(lines, old_lines);
+            let mut records = [Vec::new(), Vec::new()];
+            for (is_new, lines) in [(true, new), (false, old)] {
+                for line in lines.into_iter().filter(|line| is_data(line)) {
+                    let line = parse(line, host, random_words);
+                    if let Some(first) = line.records.first().filter(|_| line.is_ordered) {
+                        let sides = tables.entry((host.clone(), first.table.clone())).or_default();
+                        let side = if is_new { &mut sides.new_lists } else { &mut sides.old_lists };
+                        side.push(line.records.clone());
+                    }
+                    records[usize::from(!is_new)].extend(line.records);
+                }
+            }
+            records.iter_mut().for_each(|side| side.sort_unstable());
+            for (is_new, records) in
+                [true, false].into_iter().zip(subtract(&records[0], &records[1]))
+            {
+                for record in records {
+                    let sides = tables.entry((host.clone(), record.table.clone())).or_default();
+                    if is_new { &mut sides.new } else { &mut sides.old }.push(record.clone());
                 }
             }
         }
         tables
     }
 
-    /// The same reading, in which a time may differ only by a short delay.
-    pub fn with_strict_clock(&self) -> Self {
-        Self { clock: self.clock.strict(), ..self.clone() }
+    /// All records of the tables with this name.
+    pub(crate) fn records_of(&self, table: &str, random_words: &BTreeSet<String>) -> Vec<Record> {
+        let word = parts(table).max_by_key(|word| word.len()).unwrap_or_default();
+        let mut records = Vec::new();
+        for (host, lines) in &self.stores {
+            let likely = lines.iter().filter(|line| is_data(line) && line.contains(word));
+            records.extend(likely.flat_map(|line| parse(line, host, random_words).records));
+        }
+        records.retain(|record| record.table == table);
+        records
+    }
+
+    /// The words of all lines.
+    pub(crate) fn words(&self) -> impl Iterator<Item = &str> {
+        self.stores.values().flat_map(|lines| lines.iter()).flat_map(|line| parts(line))
+    }
+
+    pub(crate) fn schema(&self, random_words: &BTreeSet<String>) -> Schema {
+        let mut schema = Schema::default();
+        self.stores.values().for_each(|lines| schema.add(lines, random_words));
+        schema
+    }
+
+    /// Whether another reading has exactly the same lines, in the stores that this one has.
+    pub fn equals(&self, other: &Self) -> bool {
+        self.stores.iter().all(|(host, lines)| other.stores.get(host).is_none_or(|it| it == lines))
+    }
+
+    /// The names of the tables that differ from those of an `earlier` reading.
+    pub fn changed_tables(&self, earlier: &Self) -> BTreeSet<String> {
+        self.since(earlier, &BTreeSet::new()).into_keys().map(|(_, name)| name).collect()
     }
 
     /// The names of the tables that have more records than in a `later` reading.
@@ -71,6 +113,13 @@ impl Data {
         let tables = self.since(later, random_words).into_iter();
         tables.filter(|(_, it)| it.new.len() > it.old.len()).map(|((_, name), _)| name).collect()
     }
+}
+
+fn parse(line: &str, host: &NodeId, random_words: &BTreeSet<String>) -> formats::Line {
+    let mut line = formats::parse(line, host.as_str());
+    let table = line.records.first().map(|it| pattern(&it.table, random_words)).unwrap_or_default();
+    line.records.iter_mut().for_each(|record| record.table.clone_from(&table));
+    line
 }
 
 /// The items that only the first of two sorted multisets has, and those of only the second.
@@ -91,9 +140,41 @@ fn subtract<'a, T: Ord>(one: &'a [T], other: &'a [T]) -> [Vec<&'a T>; 2] {
 }
 
 impl Sides {
+    /// Removes the records that are probably two versions of one, and returns them. Those with the
+    /// same key are paired first.
+    pub(crate) fn take_versions(&mut self, schema: &Schema) -> Vec<(Record, Record)> {
+        let mut pairs = self.take_pairs_by(|record| schema.key_of(record), |_, _| true);
+        pairs.extend(self.take_pairs(|_, _| true));
+        pairs
+    }
+
+    /// Like `take_pairs`, but only among the records that have the same key.
+    pub(crate) fn take_pairs_by<K: Ord>(
+        &mut self,
+        key: impl Fn(&Record) -> K,
+        is_allowed: impl Fn(&Record, &Record) -> bool,
+    ) -> Vec<(Record, Record)> {
+        let mut parts = BTreeMap::<K, Self>::new();
+        for record in self.new.drain(..) {
+            parts.entry(key(&record)).or_default().new.push(record);
+        }
+        for record in self.old.drain(..) {
+            parts.entry(key(&record)).or_default().old.push(record);
+        }
+        let mut pairs = Vec::new();
+        for mut part in parts.into_values() {
+            pairs.extend(part.take_pairs(&is_allowed));
+            self.new.append(&mut part.new);
+            self.old.append(&mut part.old);
+        }
+        self.new.sort_unstable();
+        self.old.sort_unstable();
+        pairs
+    }
+
     /// Removes pairs of a new and an old record that `is_allowed`, and returns them. Records with
     /// fewer differing fields are paired first.
-    pub(crate) fn take_pairs(
+    fn take_pairs(
         &mut self,
         is_allowed: impl Fn(&Record, &Record) -> bool,
     ) -> Vec<(Record, Record)> {
@@ -122,17 +203,5 @@ impl Sides {
         self.new.extend(new.into_iter().flatten());
         self.old.extend(old.into_iter().flatten());
         pairs
-    }
-
-    /// Divides it into parts whose records have the same key.
-    pub(crate) fn split_by<K: Ord>(self, key: impl Fn(&Record) -> K) -> impl Iterator<Item = Self> {
-        let mut parts = BTreeMap::<K, Self>::new();
-        for record in self.new {
-            parts.entry(key(&record)).or_default().new.push(record);
-        }
-        for record in self.old {
-            parts.entry(key(&record)).or_default().old.push(record);
-        }
-        parts.into_values()
     }
 }

@@ -2,16 +2,14 @@
 
 use std::time::Duration;
 
-use jiff::Timestamp;
+use bigdecimal::{BigDecimal, ToPrimitive, Zero};
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
+use jiff::{SignedDuration, Timestamp};
 
-/// A number is a Unix time if it is within this distance of the clock, which is about ten years.
-const MAX_DISTANCE_S: f64 = 3e8;
-/// Smaller numbers are no times, even if the clock is set to 1970.
-const MIN_UNIX_TIME_S: f64 = 1e8;
-/// A delay may happen to equal a shorter step, if times are in whole seconds.
-const MIN_EXTENSION_S: f64 = 30.0;
+/// A token such as `12e45678901` is also a number, which no arithmetic could expand.
+const MAX_SCALE: u64 = 400;
+const MAX_DIGITS: usize = 400;
 
 /// The clock of the stores when their data was read.
 #[derive(Debug, Clone, Copy)]
@@ -22,67 +20,103 @@ pub struct Clock {
     pub elapsed: Duration,
 }
 
+/// How a field stores a time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum TimeFormat {
+    Iso,
+    /// A count of units, each of this many nanoseconds.
+    Count(i64),
+}
+
 impl Clock {
-    /// In seconds since 1970, if the value is a timestamp in ISO format, or a Unix time in any unit
-    /// from seconds to nanoseconds.
-    pub(crate) fn time(self, value: &str) -> Option<f64> {
-        if let Some(number) = number(value) {
-            let is_near = |seconds: &f64| {
-                *seconds > MIN_UNIX_TIME_S
-                    && (seconds - self.now.as_secs_f64()).abs() < MAX_DISTANCE_S
-            };
-            return [1.0, 1e3, 1e6, 1e9].into_iter().map(|unit| number / unit).find(is_near);
-        }
-        let without_zone =
-            || value.parse::<DateTime>().and_then(|it| TimeZone::UTC.to_timestamp(it));
-        let time = value.parse::<Timestamp>().or_else(|_| without_zone());
-        time.ok().filter(|_| value.contains(':')).map(|time| time.as_duration().as_secs_f64())
+    /// When the run began, since 1970.
+    pub(crate) fn start(self) -> SignedDuration {
+        signed(self.now) - signed(self.elapsed)
     }
 
-    /// Whether both values are times that only the timing of their writes tells apart. That
-    /// excuses `updated_at` and a renewed lease, but not a ticket that was extended twice.
-    pub(crate) fn is_only_timing(self, one: &str, other: &str) -> bool {
-        let Some((one, other)) = self.time(one).zip(self.time(other)) else { return false };
-        let now = self.now.as_secs_f64();
-        let elapsed = self.elapsed.as_secs_f64();
-        let is_present = (now - elapsed..=now).contains(&one.max(other));
-        is_present || (one - other).abs() <= elapsed
+    /// Whether only the timing of its write tells a time from the usual one. That excuses
+    /// `updated_at` and a renewed lease, but not a ticket that was extended twice.
+    pub(crate) fn is_only_timing(self, actual: SignedDuration, usual: SignedDuration) -> bool {
+        self.is_present(actual) && usual <= signed(self.now)
+            || (actual - usual).unsigned_abs() <= self.elapsed
     }
 
-    /// The clock that excuses no delay as long as an extension.
-    pub(crate) fn strict(self) -> Self {
-        Self { elapsed: self.elapsed.min(Duration::from_secs_f64(MIN_EXTENSION_S - 1.0)), ..self }
-    }
-
-    /// Whether a deadline has made its usual step from `before` exactly twice, or more often.
-    pub(crate) fn is_extended_again(self, actual: &str, usual: &str, before: &str) -> bool {
-        let [Some(actual), Some(usual), Some(before)] =
-            [actual, usual, before].map(|it| self.time(it))
-        else {
-            return false;
-        };
-        usual - before >= MIN_EXTENSION_S && is_multiple(actual, usual, Some(before))
+    /// Whether a time lies within the run. Its format may have cut off a fraction of a second.
+    pub(crate) fn is_present(self, time: SignedDuration) -> bool {
+        (self.start() - SignedDuration::from_secs(1)..=signed(self.now)).contains(&time)
     }
 }
 
-pub(crate) fn number(value: &str) -> Option<f64> {
-    value.parse().ok().filter(|number: &f64| number.is_finite())
+pub(crate) fn signed(duration: Duration) -> SignedDuration {
+    duration.try_into().unwrap_or(SignedDuration::MAX)
+}
+
+impl TimeFormat {
+    pub(crate) const ALL: [Self; 5] = [
+        Self::Iso,
+        Self::Count(1_000_000_000),
+        Self::Count(1_000_000),
+        Self::Count(1_000),
+        Self::Count(1),
+    ];
+
+    /// The time since 1970.
+    pub(crate) fn read(self, value: &str) -> Option<SignedDuration> {
+        let time = match self {
+            Self::Count(unit) => {
+                let nanoseconds = (number(value)? * BigDecimal::from(unit)).with_scale(0);
+                Timestamp::from_nanosecond(nanoseconds.to_i64()?.into())
+            }
+            Self::Iso if !value.contains(':') => return None,
+            Self::Iso => {
+                value.parse().or_else(|_| TimeZone::UTC.to_timestamp(value.parse::<DateTime>()?))
+            }
+        };
+        time.ok().map(Timestamp::as_duration)
+    }
+
+    pub(crate) fn write(self, time: SignedDuration) -> Option<String> {
+        Some(match self {
+            Self::Iso => Timestamp::from_duration(time).ok()?.to_string(),
+            Self::Count(unit) => {
+                let nanoseconds = i64::try_from(time.as_nanos()).ok()?;
+                (BigDecimal::from(nanoseconds) / BigDecimal::from(unit)).to_string()
+            }
+        })
+    }
+}
+
+/// The exact number.
+pub(crate) fn number(value: &str) -> Option<BigDecimal> {
+    // The parser of `f64` rejects other text much faster.
+    let exponent = value.split_once(['e', 'E']).map_or(Ok(0), |(_, it)| it.parse::<i64>());
+    let is_usable = value.len() <= MAX_DIGITS
+        && value.parse::<f64>().is_ok()
+        && exponent.is_ok_and(|exponent| exponent.unsigned_abs() <= MAX_SCALE);
+    is_usable.then(|| value.parse().ok())?
 }
 
 /// Whether a value is what a program uses if it has none.
 pub(crate) fn is_blank(value: &str) -> bool {
-    ["", "null", "NULL", "[]", "{}"].contains(&value) || number(value) == Some(0.0)
+    ["", "null", "NULL", "[]", "{}"].contains(&value)
+        || number(value).is_some_and(|it| it.is_zero())
 }
 
 /// Whether a number has made its usual step from `before` more than once. Without that, a large
 /// multiple is more likely another value.
-pub(crate) fn is_multiple(actual: f64, usual: f64, before: Option<f64>) -> bool {
+pub(crate) fn is_multiple(actual: &str, usual: &str, before: Option<&str>) -> bool {
     const MAX_FIRST_STEPS: f64 = 4.5;
-    let start = before.unwrap_or(0.0);
-    let steps = (actual - start) / (usual - start);
-    steps > 1.5
-        && (steps - steps.round()).abs() < 1e-6
-        && (before.is_some() || steps < MAX_FIRST_STEPS)
+    let before = before.and_then(number);
+    let step_to = |value| (number(value)? - before.clone().unwrap_or_default()).to_f64();
+    step_to(actual).zip(step_to(usual)).is_some_and(|(actual, usual)| {
+        let steps = actual / usual;
+        is_repetition(steps) && (before.is_some() || steps < MAX_FIRST_STEPS)
+    })
+}
+
+/// Whether a ratio is 2, 3 and so on. A program may have rounded it.
+pub(crate) fn is_repetition(steps: f64) -> bool {
+    steps > 1.5 && (steps - steps.round()).abs() < 1e-6
 }
 
 #[cfg(test)]
@@ -94,26 +128,34 @@ mod tests {
         // 2023-11-14 22:13:20 UTC.
         let clock =
             Clock { now: Duration::from_secs(1_700_000_000), elapsed: Duration::from_secs(125) };
-        for (one, other, is_excused) in [
-            ("2023-11-14T22:11:20.5+00:00", "2023-11-14 22:12:00", true),
-            ("2020-01-01 00:00:00+00", "2023-11-14 22:12:00.123456+00", true),
-            ("1700003600", "1700003610.5", true),
-            ("1699999900000", "1699999990000", true),
-            ("1700003600", "1700007200", false),
-            ("2023-11-14 22:12:00", "2023-11-14 23:12:00", false),
-            ("2020-01-01 00:00:00", "2021-01-01 00:00:00", false),
-            ("null", "2023-11-14 22:12:00", false),
-            ("100", "110", false),
+        let [iso, seconds, milliseconds, ..] = TimeFormat::ALL;
+        for (format, actual, usual, is_excused) in [
+            (iso, "2023-11-14T22:11:20.5+00:00", "2023-11-14 22:12:00", true),
+            (iso, "2023-11-14 22:12:00.123456+00", "2020-01-01 00:00:00+00", true),
+            (iso, "2020-01-01 00:00:00+00", "2023-11-14 22:12:00.123456+00", false),
+            (seconds, "1700003600", "1700003610.5", true),
+            (milliseconds, "1699999900000", "1699999990000", true),
+            (seconds, "1700003600", "1700007200", false),
+            (iso, "2023-11-14 22:12:00", "2023-11-14 23:12:00", false),
+            (iso, "2020-01-01 00:00:00", "2021-01-01 00:00:00", false),
         ] {
-            assert_eq!(clock.is_only_timing(one, other), is_excused, "{one} and {other}");
-            assert_eq!(clock.is_only_timing(other, one), is_excused, "{other} and {one}");
+            let [one, other] = [actual, usual].map(|it| format.read(it).expect("it is a time"));
+            assert_eq!(clock.is_only_timing(one, other), is_excused, "{actual} for {usual}");
+            assert_eq!(format.write(one).and_then(|it| format.read(&it)), Some(one));
         }
     }
 
     #[test]
     fn a_step_may_go_in_either_direction() {
-        assert!(is_multiple(80.0, 90.0, Some(100.0)) && is_multiple(0.3, 0.1, None));
-        assert!(!is_multiple(100.0, 90.0, Some(100.0)) && !is_multiple(25.0, 10.0, None));
-        assert!(!is_multiple(2.0, 1.0, Some(1.0)) && !is_multiple(9.0, 1.0, None));
+        assert!(is_multiple("80", "90", Some("100")) && is_multiple("0.3", "0.1", None));
+        assert!(!is_multiple("100", "90", Some("100")) && !is_multiple("25", "10", None));
+        assert!(!is_multiple("2", "1", Some("1")) && !is_multiple("9", "1", None));
+    }
+
+    #[test]
+    fn a_number_is_exact_at_any_size() {
+        let [before, usual, actual] = [30, 20, 10].map(|it| format!("5{}{it}", "0".repeat(70)));
+        assert!(is_multiple(&actual, &usual, Some(&before)));
+        assert_eq!(["12e45678901", "inf", "NaN", "0x1f", ""].map(number), [const { None }; 5]);
     }
 }

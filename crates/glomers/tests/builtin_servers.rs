@@ -105,7 +105,7 @@ fn mariadb_keeps_the_contract_of_its_image() {
 
     let host = host.replace(" }", ", MYSQL_INITDB_SKIP_TZINFO = '1' }");
     let log = state_log(&sandbox, &host, &test);
-    assert!(log.contains("VALUES ('お茶')") && !log.contains("noise"), "{log}");
+    assert!(log.contains(r#"app|a|{"n": "お茶"}"#) && !log.contains("noise"), "{log}");
 }
 
 #[test]
@@ -190,6 +190,67 @@ fn the_state_of_postgresql_prints_any_database_and_any_json() {
     assert!(!log.contains("noise"), "{log}");
     for record in [r#"app|docs|{"body": {"a": "\u001a"}}"#, r#"a=b 'c'|items|{"n": 1}"#] {
         assert!(log.contains(record), "{log}");
+    }
+}
+
+#[test]
+#[ignore = "needs PostgreSQL, Redis and MariaDB"]
+fn each_state_keeps_what_its_database_knows() {
+    const TABLES: &str = "create table users (id serial primary key);
+        create table notes (owner bigint unsigned, n decimal(30, 2), body blob,
+            foreign key (owner) references users (id));
+        insert into users values (default);
+        insert into notes values (1, 5000000000000000000010, 'ab');";
+    const OF_POSTGRESQL: &str = "create table events (n int) partition by list (n);
+        create table events_odd partition of events for values in (1);
+        insert into events values (1);
+        create materialized view totals as select 7 as n;
+        select lo_create(0);";
+    let postgresql = TABLES.replace(" unsigned", "").replace("blob", "bytea") + OF_POSTGRESQL;
+    let redis = "setup = \"sh -c 'redis-cli zadd due 5 7; redis-cli -n 3 rpush jobs b a; \
+        redis-cli set code 1 exat 4000000000'\"\n";
+    let cases: [(_, _, _, &[&str]); 3] = [
+        (
+            "initdb",
+            format!("{POSTGRES}init = 'schema.sql'\n"),
+            postgresql.as_str(),
+            &[
+                r#"glomers:table|app|users|{"key": ["id"], "sequences": ["id"], "#,
+                r#""references": {"owner": ["users", "id"]}"#,
+                r#"app|notes|{"n": 5000000000000000000010.00, "#,
+                r#"app|events|{"n": 1}"#,
+                r#"app|totals|{"n": 7}"#,
+                "glomers:omitted|large objects",
+            ],
+        ),
+        (
+            "mariadbd",
+            MARIADB.replace(" }", ", MYSQL_INITDB_SKIP_TZINFO = '1' }") + "init = 'schema.sql'\n",
+            TABLES,
+            &[
+                r#"glomers:table|app|users|{"key":["id"],"sequences":["id"],"references":{}}"#,
+                r#""references":{"owner":["users","id"]}"#,
+                r#"app|notes|{"owner": "1", "n": "5000000000000000000010.00", "body": "6162"}"#,
+            ],
+        ),
+        (
+            "redis-server",
+            format!("{REDIS}{redis}"),
+            "",
+            &[
+                r#"["0","due",["7","5"],"zset"]"#,
+                r#"["3","jobs",["b","a"],"list"]"#,
+                r#"["0","code:expires",4000000000000]"#,
+            ],
+        ),
+    ];
+    for (server, host, schema, lines) in cases {
+        let Some(sandbox) = with_servers(&[server]) else { continue };
+        sandbox.write("schema.sql", schema);
+        let test = "[test]\nrun = 'true'";
+        run(&sandbox, &format!("{host}{test}"));
+        let log = state_log(&sandbox, &host, test);
+        lines.iter().for_each(|line| assert!(log.contains(line), "{line} is missing from:\n{log}"));
     }
 }
 

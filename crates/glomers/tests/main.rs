@@ -54,6 +54,7 @@ mod terminal;
 mod test_cases;
 mod tidy;
 mod timeline;
+mod transfers;
 mod varied_settings;
 mod verdicts;
 mod virtual_time;

@@ -51,6 +51,8 @@ pub struct Counters {
     pub threads: u64,
     /// Syncs that have begun, whether or not they have returned.
     pub syncs: u64,
+    /// Processes that SIGSEGV, SIGBUS, SIGILL, SIGFPE or SIGABRT has killed.
+    pub crashes: u64,
     /// Bytes printed to standard output.
     pub stdout_bytes: u64,
     /// Bytes printed to standard error.

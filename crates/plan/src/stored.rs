@@ -149,7 +149,12 @@ mod tests {
             ending: Ending::Check,
             has_outage: true,
             overlap: Some(Duration::from_secs(1)),
-            habits: Habits { is_fragile: true, is_unplanned: true, expected: [3, 7].into() },
+            habits: Habits {
+                is_fragile: true,
+                is_unplanned: true,
+                expected: [3, 7].into(),
+                crashes: 0,
+            },
             ..TestPlan::default()
         };
 

@@ -1,6 +1,6 @@
 //! What a search adds to a cluster file's `[test]`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
@@ -74,6 +74,9 @@ pub struct Habits {
     /// although they pass.
     #[serde(skip_serializing_if = "is_default")]
     pub expected: BTreeSet<u32>,
+    /// How many of its processes crash in an execution without faults, as death tests do.
+    #[serde(skip_serializing_if = "is_default")]
+    pub crashes: u64,
 }
 
 /// What a control run does to the test. Times count from the first operation.
@@ -81,6 +84,7 @@ pub struct Habits {
 pub struct Intervention {
     pub hold: Option<Hold>,
     pub loss: Option<Loss>,
+    pub release: Option<Release>,
     /// In place of the file's timeout.
     pub timeout: Option<Duration>,
     /// When the key `state` reads the data of each store. The last reading ends the run.
@@ -114,6 +118,16 @@ pub enum Loss {
     After(Duration),
 }
 
+/// Holds the test's requests from some time on, each on its own connection, and lets some arrive.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Release {
+    pub from: Duration,
+    /// Requests to other ports are not held.
+    pub ports: BTreeSet<u16>,
+    /// When each request arrives, by its index among the held ones.
+    pub times: BTreeMap<usize, Duration>,
+}
+
 impl TestPlan {
     /// That of a probe's run, which executes its operations and does nothing else.
     pub fn observing(habits: Habits) -> Self {
@@ -144,6 +158,7 @@ impl Habits {
         self.is_fragile |= other.is_fragile;
         self.is_unplanned |= other.is_unplanned;
         self.expected.extend(&other.expected);
+        self.crashes = self.crashes.max(other.crashes);
     }
 }
 

@@ -3,7 +3,8 @@
 //! - `record`: the result; `assertion`: the message of a failure in it;
 //! - `contact`: what happens to the test's requests; `traffic`: to those of one case;
 //! - `cases`: the runner's report, joined with that traffic; `spans`: the order of its cases;
-//! - `restraint` and `hold`: what experiments do to the test; `digest`: whether they repeat a run.
+//! - `restraint`, `turnstile` and `hold`: what experiments do to the test;
+//! - `digest`: whether they repeat a run.
 
 mod assertion;
 mod cases;
@@ -16,6 +17,7 @@ mod restraint;
 pub mod samples;
 mod spans;
 mod traffic;
+mod turnstile;
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
@@ -24,6 +26,7 @@ use std::rc::Rc;
 use glomers_check::{Operation, Process, Value};
 use glomers_launcher::{SuiteEnd, SuiteReport};
 use glomers_node::Time;
+use glomers_plan::cluster_file::TEST;
 use glomers_plan::cluster_file::definition::{Definition, TestOptions};
 use glomers_plan::test::TestPlan;
 use glomers_plan::{Kind, Plan};
@@ -40,12 +43,16 @@ pub use self::record::{CaseFailure, CaseRun, FailureId, TestRecord, likely_case}
 use self::restraint::Restraint;
 use self::traffic::ExecutionTraffic;
 pub use self::traffic::TEARDOWN;
+use self::turnstile::Turnstile;
 use crate::obstacles::Obstacles;
 
 pub(crate) struct TestHost {
     contact: Rc<RefCell<Contact>>,
     digest: Rc<RefCell<TrafficDigest>>,
     restraint: Restraint,
+    turnstile: Turnstile,
+    /// How many processes of its host had crashed when an execution last began or ended.
+    crashes: u64,
     holds: Holds,
     /// The cases in the launcher's replies, each with the time at which it was sent, until their
     /// executions complete.
@@ -83,6 +90,8 @@ impl TestHost {
             contact: Contact::watch(&name, world),
             digest: TrafficDigest::watch(world),
             restraint: Restraint::new(plan, world.now()),
+            turnstile: Turnstile::new(plan, world.now()),
+            crashes: 0,
             holds: Holds::new(plan, world.now()),
             reports: Rc::default(),
             rules: plan.test_rules.clone(),
@@ -117,12 +126,13 @@ impl TestHost {
 
     /// When it must [`act`](Self::act) at the latest.
     pub(crate) fn due(&self) -> Option<Time> {
-        self.restraint.due().into_iter().chain(self.holds.due()).min()
+        [self.restraint.due(), self.turnstile.due(), self.holds.due()].into_iter().flatten().min()
     }
 
     /// Call it after each turn.
     pub(crate) fn act(&mut self, world: &mut World) {
         self.restraint.act(world, &self.contact);
+        self.turnstile.act(world, &self.contact);
         self.holds.act(world);
     }
 
@@ -144,12 +154,17 @@ impl TestHost {
             let (start, is_final) = (now.since(self.origin), entry.get("final?").is_some());
             self.open.insert(entry.process, Execution { index: self.started, start, is_final });
             self.started += 1;
+            if self.open.len() == 1 {
+                self.take_crashes(world);
+            }
         } else if let Some(execution) = self.open.remove(&entry.process) {
             if !entry.is_ok() {
                 let start = self.origin + execution.start;
                 entry.extra.push(self.contact.borrow().requests(start, now).to_entry());
             }
-            failures = self.add_cases(entry, execution, now);
+            let crashes = self.take_crashes(world);
+            self.record.crashes = self.record.crashes.max(crashes);
+            failures = self.add_cases(entry, execution, now, crashes > self.rules.habits.crashes);
             if !entry.is_ok() {
                 self.add_obstacles(entry, execution, world);
             }
@@ -170,6 +185,12 @@ impl TestHost {
         let writes = self.contact.take().writes.into_iter().map(|(at, _)| at.since(self.origin));
         let losses = self.restraint.losses.iter().map(|at| at.since(self.origin)).collect();
         TestRecord { writes: writes.collect(), losses, digest: self.digest.take(), ..self.record }
+    }
+
+    /// How many processes of its host have crashed since the last call.
+    fn take_crashes(&mut self, world: &World) -> u64 {
+        let count = world.find(&TEST.into()).map_or(0, |host| world.crash_count(host));
+        count.saturating_sub(std::mem::replace(&mut self.crashes, count))
     }
 
     /// Adds what has gone wrong on any host until the first failure of an execution.
@@ -196,6 +217,7 @@ impl TestHost {
         completion: &mut Operation,
         execution: Execution,
         now: Time,
+        has_crashed: bool,
     ) -> Vec<CaseFailure> {
         let reply = self.reports.borrow_mut().pop_front();
         let (ref report, reported_at) = reply.unwrap_or((SuiteReport::default(), now));
@@ -221,6 +243,7 @@ impl TestHost {
             directory: &self.options.directory,
             now,
             follows_failure,
+            has_crashed,
         };
         let cases = ended.cases();
 

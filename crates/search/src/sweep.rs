@@ -14,12 +14,14 @@
 //! - `findings`: the rows, failures and doubts as one list, from which every report is rendered;
 //! - `report`: the results of all seeds, and the verdict; `effects`: what each strategy did;
 //! - `tried`: the planned faults of one seed; `coverage` and `grid`: those of all seeds;
+//! - `comparisons`: how far the data was compared after them;
 //! - `table`: the events by faults, from which a workload gets its episodes.
 
 pub mod acceptance;
 pub mod backlog;
 pub mod campaign;
 pub mod cases;
+mod comparisons;
 pub mod coverage;
 pub mod doubts;
 pub mod effects;
@@ -210,7 +212,7 @@ impl SeedResult {
     }
 
     fn has_compared_data(&self) -> bool {
-        self.trial().and_then(|trial| trial.data.as_ref()).is_some_and(|data| data.is_compared)
+        self.trial().and_then(|trial| trial.data.as_ref()).is_some_and(|data| data.is_read)
     }
 
     /// Its cases, without the wrong ones of an unknown seed. A limit of virtual time may have

@@ -26,7 +26,8 @@ pub(crate) fn rule_without_runs(plan: &Plan, failures: &[CaseFailure]) -> Vec<Ru
         } else {
             in_single_run(failure, &options)
         };
-        decided.push((CaseResult::of_failure(failure), Ruling::new(failure.id, reason)));
+        let ruling = Ruling::new(failure.id, reason.unless_crashed(failure));
+        decided.push((CaseResult::of_failure(failure), ruling));
     }
     with_acceptance(plan, decided)
 }

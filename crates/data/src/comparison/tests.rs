@@ -1,14 +1,39 @@
+mod properties;
+
 use std::time::Duration;
 
 use super::*;
+use crate::Variation;
+use crate::values::Clock;
 
-/// One store, with a line for each part of the text.
+const NOTES: &str = r#"glomers:table|db|notes|{"key":["id"],"sequences":["id"],"references":{"owner":["users","id"]}}"#;
+
+/// One store, with a line for each part of the text, read 125 s after the start at 1699999875.
 fn data(text: &str) -> Data {
     let mut lines = Vec::from_iter(text.split("; ").filter(|it| !it.is_empty()).map(str::to_owned));
     lines.sort();
     let clock =
         Clock { now: Duration::from_secs(1_700_000_000), elapsed: Duration::from_secs(125) };
     Data { stores: [("db".into(), lines.into())].into(), clock }
+}
+
+/// The reading of a run that has begun 61 s later.
+fn shifted(text: &str) -> Data {
+    let mut data = data(text);
+    data.clock.now += Duration::from_secs(61);
+    data
+}
+
+/// The reading after 175 more seconds.
+fn later(text: &str) -> Data {
+    let mut data = data(text);
+    data.clock.now += Duration::from_secs(175);
+    data.clock.elapsed += Duration::from_secs(175);
+    data
+}
+
+fn list(elements: &str) -> String {
+    format!(r#"["0","turns",{:?},"list"]"#, Vec::from_iter(elements.split(' ')))
 }
 
 /// The differences from one of the readings `[before, after]`.
@@ -26,8 +51,22 @@ fn assert_rows(noise: &Noise, rows: &[([&str; 2], &str, &str)]) {
 
 fn seeded(own: &str, other: &str) -> Noise {
     let mut noise = Noise::default();
-    noise.learn_from_seed(&data(own), &data(other));
+    noise.learn_from_clock(&data(own), &shifted(other));
+    noise.learn_from_seed(&data(own), &shifted(other));
     noise
+}
+
+fn idling(after: &str, idled: &str) -> Noise {
+    let mut noise = Noise::default();
+    noise.learn_from_idling(&data(after), &later(idled));
+    noise
+}
+
+/// The changes that the self-test can't see, and whether it sees any that is missing.
+fn unseen(reference: [&str; 2], noise: &Noise) -> (Vec<(String, Variation)>, bool) {
+    let [before, after] = reference.map(data);
+    let result = Reference::new(&before, &after, noise).self_test(&after);
+    (result.unseen.into_iter().map(|it| (it.name, it.variation)).collect(), result.sees_any)
 }
 
 #[test]
@@ -42,20 +81,184 @@ fn a_difference_says_what_became_of_the_usual_change() {
             (["sum 100", "sum 90"], "sum 80", "`sum.2` has changed more than once"),
             (["sum 100", "sum 90"], "sum 100", "`sum.2` is not updated"),
             (["", "order:7 25"], "order:7 0", "`order:*.2` has another value"),
-            (["", "seen 1699999900"], "seen 1699999910", ""),
-            (["until 1700000060", "until 1700000120"], "until 1700000121", ""),
             (
-                ["until 1700000060", "until 1700000120"],
-                "until 1700000180",
-                "`until.2` has changed more than once",
+                [r#"["0","n","1","string"]"#; 2],
+                r#"["1","n","1","string"]"#,
+                "`n.(database)` has another value",
             ),
-            (["", "until 1700003600"], "until 1700007200", "`until.2` has changed more than once"),
         ],
     );
 }
 
 #[test]
-fn a_generated_field_may_have_any_value_but_a_blank_one() {
+fn a_number_is_a_time_only_if_it_moves_with_the_clock() {
+    const TWICE: &str = "`quota.2` has changed more than once";
+    for (before, after, other, actual, expected) in [
+        ("2000000000", "1999999990", "1999999990", "1999999980", TWICE),
+        ("1699999900", "1699999910", "1699999910", "1699999920", TWICE),
+        ("1699999900", "1699999910", "1699999917", "1699999920", TWICE),
+        ("1699999900", "1699999910", "1699999971", "1699999920", ""),
+        ("100", "110", "171", "120", TWICE),
+    ] {
+        let [before, after, other, actual] =
+            [before, after, other, actual].map(|it| format!("quota {it}"));
+        assert_rows(&seeded(&after, &other), &[([&before, &after], &actual, expected)]);
+    }
+}
+
+#[test]
+fn a_time_may_be_late_but_not_extended_twice() {
+    const TWICE: &str = "`until.2` has changed more than once";
+    let extended = ["until 1700000060", "until 1700000120"];
+    assert_rows(
+        &seeded("until 1700000120", "until 1700000181"),
+        &[
+            (["", "until 1699999900"], "until 1699999910", ""),
+            (extended, "until 1700000121", ""),
+            (extended, "until 1700000180", TWICE),
+            (extended, "until 1700000060", "`until.2` is not updated"),
+            (["until 1700000060.25", "until 1700000065.25"], "until 1700000070.25", TWICE),
+            (["until 1700000060", "until 1700000065"], "until 1700000070", ""),
+            (["", "until 1700003600"], "until 1700007200", TWICE),
+        ],
+    );
+}
+
+#[test]
+fn only_a_refresh_of_times_may_be_missing() {
+    let noise = seeded("user a 2023-11-14 22:11:30.5", "user a 2023-11-14 22:12:31.5");
+    let before = "user a 2023-11-14 22:11:20.25";
+    let [touched, renamed] = ["user a 2023-11-14 22:11:30.5", "user b 2023-11-14 22:11:30.5"];
+    assert_rows(
+        &noise,
+        &[
+            ([before, touched], before, ""),
+            ([before, renamed], "user b 2023-11-14 22:11:20.25", "`user.3` is not updated"),
+        ],
+    );
+    assert_eq!(compare([before, renamed], &noise, touched, Moment::Before), "");
+    let refresh = vec![("user.3".to_owned(), Variation::Refresh)];
+    assert_eq!(unseen([before, touched], &noise), (refresh, false));
+    assert_eq!(unseen([before, renamed], &noise), (Vec::new(), true));
+}
+
+#[test]
+fn a_generated_owner_must_be_the_right_one() {
+    let users = "user ann k7f2q9xa; user bob p3m8z1wc";
+    let after = format!("{users}; note n5d0r6ye p3m8z1wc");
+    let noise = seeded(&after, "user ann b2c4d6f8; user bob g1h3j5l7; note s9t8v7w6 g1h3j5l7");
+    for (note, expected) in [
+        ("u4i0o2e1 p3m8z1wc", ""),
+        ("n5d0r6ye k7f2q9xa", "`note.3` has another value"),
+        ("n5d0r6ye u4i0o2e1", "`note.3` has another value"),
+        ("k7f2q9xa p3m8z1wc", "`note.2` has another value"),
+    ] {
+        assert_rows(&noise, &[([users, &after], &format!("{users}; note {note}"), expected)]);
+    }
+}
+
+#[test]
+fn an_owner_from_a_sequence_must_be_the_right_one() {
+    let users = "user 1 ann; user 2 bob; user 3 cy";
+    let after = format!("{users}; note 1 2");
+    let earlier = format!("{after}; user 4 ann; user 5 bob; user 6 cy");
+    let [before, first, second, last] =
+        [users, &after, &earlier, &format!("{earlier}; note 2 5")].map(data);
+    let mut noise = Noise::default();
+    noise.learn_from_repetition([&before, &first], [&second, &last]);
+    for (note, expected) in
+        [("2 2", ""), ("1 1", "`note.3` has another value"), ("1 3", "`note.3` has another value")]
+    {
+        assert_rows(&noise, &[([users, &after], &format!("{users}; note {note}"), expected)]);
+    }
+}
+
+#[test]
+fn a_declared_sequence_needs_no_run_and_a_foreign_key_follows_it() {
+    let rows = |user: u8, id: u8, owner: u8| {
+        let users = r#"glomers:table|db|users|{"sequences":["id"]}; db|users|{"id":1}"#;
+        let note = format!(r#"db|notes|{{"id":{id},"owner":{owner}}}"#);
+        format!(r#"{NOTES}; {users}; db|users|{{"id":{user}}}; {note}"#)
+    };
+    let reference = [r#"db|users|{"id":1}"#, &rows(2, 1, 2)];
+    assert_rows(
+        &Noise::default(),
+        &[
+            (reference, &rows(3, 2, 3), ""),
+            (reference, &rows(2, 1, 1), "`notes.owner` has another value"),
+        ],
+    );
+}
+
+#[test]
+fn records_with_one_key_are_versions_of_each_other() {
+    let rows = |[one, two]: [&str; 2]| {
+        format!(r#"{NOTES}; db|notes|{{"id":1,{one}}}; db|notes|{{"id":2,{two}}}"#)
+    };
+    let [empty, full, double] = [0, 5, 10].map(|it| format!(r#""a":{it},"b":{it}"#));
+    let (before, after) = (rows([&full, &empty]), rows([&empty, &full]));
+    assert_eq!(
+        compare([&before, &after], &Noise::default(), &rows([&empty, &double]), Moment::After),
+        "`notes.a` has changed more than once; `notes.b` has changed more than once"
+    );
+}
+
+#[test]
+fn a_new_token_has_one_name_everywhere() {
+    let after = "order k7f2q9xa; item p3m8z1wc k7f2q9xa";
+    let noise = seeded(after, "order b2c4d6f8; item g1h3j5l7 b2c4d6f8");
+    assert_rows(
+        &noise,
+        &[
+            // A retry takes the next values of the same random numbers.
+            (["", after], "order p3m8z1wc; item u4i0o2e1 p3m8z1wc", ""),
+            (["", after], "order u4i0o2e1; item p3m8z1wc k7f2q9xa", "`order.2` has another value"),
+        ],
+    );
+}
+
+#[test]
+fn a_list_keeps_its_order() {
+    let [before, after, twice, other] = ["a b c", "b c a", "c a b", "b a c"].map(list);
+    let [appended, prepended] = ["a b c d", "d a b c"].map(list);
+    assert_rows(
+        &Noise::default(),
+        &[
+            ([&before, &after], &twice, "`turns.(order)` has changed more than once"),
+            ([&before, &after], &before, "`turns.(order)` is not updated"),
+            ([&before, &after], &other, "`turns.(order)` has another value"),
+            ([&before, &appended], &prepended, "`turns.(order)` has another value"),
+        ],
+    );
+
+    let [before, after, other] = ["x1 x2", "x1 x2 x3", "y1 y2 y3"].map(list);
+    assert_rows(
+        &seeded(&after, &other),
+        &[
+            ([&before, &after], &list("x1 x2 x4"), ""),
+            ([&before, &after], &list("x2 x1 x4"), "`turns.(order)` has another value"),
+        ],
+    );
+}
+
+#[test]
+fn an_order_that_varies_without_faults_is_noise() {
+    let [before, after, other] = ["a b c", "b c a", "c b a"].map(list);
+    let mut pending = Noise::default();
+    pending.learn_from_pending_work(Some(&data(&other)), &data(&before));
+    for (noise, rule) in [
+        (seeded(&after, &other), None),
+        (idling(&after, &other), Some(Variation::Idle)),
+        (pending, Some(Variation::Pending)),
+    ] {
+        assert_rows(&noise, &[([&before, &after], &other, "")]);
+        let expected = Vec::from_iter(rule.map(|rule| ("turns.(order)".to_owned(), rule)));
+        assert_eq!(unseen([&before, &after], &noise), (expected, rule.is_none()));
+    }
+}
+
+#[test]
+fn a_generated_field_may_have_any_new_value_but_a_blank_one() {
     let noise = seeded("user:qwe token-a 25", "user:rty token-b 25");
     let reference = ["", "user:qwe token-a 25"];
     assert_rows(
@@ -103,7 +306,7 @@ fn a_heartbeat_that_begins_after_the_operation_may_have_any_id() {
     let [before, after] = reference.map(data);
     let differences = |at_start| {
         let mut noise = Noise::default();
-        noise.learn_from_idling(&after, &data("beat 8 95; order a"));
+        noise.learn_from_idling(&after, &later("beat 8 95; order a"));
         noise.learn_from_pending_work(Some(&data(at_start)), &before);
         compare(reference, &noise, "beat 9 41; order a", Moment::After)
     };
@@ -116,7 +319,7 @@ fn the_late_progress_of_a_job_is_no_noise() {
     let reference = ["", "job done 1; job running 2"];
     let mut noise = Noise::default();
     let [before, after] = reference.map(data);
-    noise.learn_from_idling(&after, &data("job done 1; job done 2"));
+    noise.learn_from_idling(&after, &later("job done 1; job done 2"));
     noise.learn_from_repetition([&before, &after], [&before, &data("job queued 1; job queued 2")]);
     assert_rows(&noise, &[(reference, "job done 1; job queued 2", "`job.2` has another value")]);
 }
@@ -160,7 +363,7 @@ fn what_follows_from_the_random_input_of_the_test_is_no_noise() {
     let second = ["order token-a 42", "order token-a 42; order token-d 77"];
     let ([before, after], [earlier, later]) = (reference.map(data), second.map(data));
     let mut noise = seeded("order token-a 42", "order token-b 19");
-    noise.learn_from_servers(&after, &data("order token-b 42"));
+    noise.learn_from_servers(&after, &shifted("order token-b 42"));
     noise.learn_from_repetition([&before, &after], [&earlier, &later]);
     assert_rows(
         &noise,
@@ -172,25 +375,84 @@ fn what_follows_from_the_random_input_of_the_test_is_no_noise() {
 }
 
 #[test]
-fn a_repeated_write_counts_in_a_field_that_also_changes_while_idle() {
-    let mut noise = Noise::default();
-    noise.learn_from_idling(&data("credit 98"), &data("credit 95"));
-    let reference = ["credit -2", "credit 98"];
+fn a_step_counts_in_a_field_that_also_changes_while_idle() {
+    let noise = idling("credit 98", "credit 95");
+    let [large, small] = [["credit -2", "credit 98"], ["credit 96", "credit 98"]];
     assert_rows(
         &noise,
         &[
-            (reference, "credit 97", ""),
-            (reference, "credit 198", "`credit.2` has changed more than once"),
+            (large, "credit 97", ""),
+            (large, "credit 198", "`credit.2` has changed more than once"),
+            (large, "credit 197", "`credit.2` has another value"),
+            (large, "credit -2", "`credit.2` is not updated"),
+            (small, "credit 100", "`credit.2` has changed more than once"),
+            (small, "credit 96", ""),
         ],
+    );
+    assert_eq!(unseen(large, &noise), (Vec::new(), true));
+    assert_eq!(unseen(small, &noise), (vec![("credit.2".to_owned(), Variation::Idle)], false));
+}
+
+#[test]
+fn a_heartbeat_hides_nothing_in_another_record() {
+    let after = "account 1 30; account 42 500";
+    let noise = idling(after, "account 1 39; account 42 500");
+    assert_rows(
+        &noise,
+        &[
+            ([after; 2], "account 1 27; account 42 500", ""),
+            ([after; 2], "account 1 30; account 42 501", "`account.3` has another value"),
+        ],
+    );
+}
+
+#[test]
+fn a_heartbeat_is_no_change_of_the_operation() {
+    let after = "worker 1699999990.5";
+    let mut noise = seeded(after, "worker 1700000051.5");
+    noise.learn_from_idling(&data(after), &later("worker 1700000170.5"));
+    let [before, after] = ["worker 1699999990.25", after].map(data);
+    assert!(Reference::new(&before, &after, &noise).self_test(&after).is_empty());
+}
+
+#[test]
+fn a_scheduled_job_hides_no_record_of_the_operation() {
+    let [fee, deposit] = ["ledger 1 -3", "ledger 42 500"];
+    let after = format!("{fee}; {deposit}");
+    for fees in [1, 3] {
+        let noise = idling(&after, &format!("{after}; {}", vec![fee; fees].join("; ")));
+        assert_rows(
+            &noise,
+            &[
+                ([fee, &after], deposit, ""),
+                ([fee, &after], &format!("{after}; {deposit}"), "2 records in `ledger`, not 1"),
+                ([fee, &after], fee, "no record in `ledger`, not 1"),
+            ],
+        );
+        assert_eq!(unseen([fee, &after], &noise), (Vec::new(), true));
+    }
+
+    // Nothing tells these records apart.
+    let noise = idling(fee, &[fee; 2].join("; "));
+    assert_eq!(unseen(["", fee], &noise), (vec![("ledger".to_owned(), Variation::Idle)], false));
+}
+
+#[test]
+fn idling_excuses_only_as_many_records_as_it_adds() {
+    let ticks = |count| vec!["event tick"; count].join("; ");
+    let (usual, noise) = (ticks(2), idling(&ticks(2), &ticks(5)));
+    assert_rows(
+        &noise,
+        &[([&usual; 2], &ticks(5), ""), ([&usual; 2], &ticks(6), "1 record in `event`, not 0")]
+            .map(|(it, actual, expected)| (it.map(String::as_str), actual.as_str(), expected)),
     );
 }
 
 #[test]
 fn the_writes_of_an_idle_service_hide_no_others_in_their_tables() {
     let after = "count beats 9; count orders 1; event tick 1; event order 2";
-    let later = "count beats 15; count orders 1; event tick 1; event order 2; event tick 3";
-    let mut noise = Noise::default();
-    noise.learn_from_idling(&data(after), &data(later));
+    let idled = "count beats 15; count orders 1; event tick 1; event order 2; event tick 3";
+    let noise = idling(after, idled);
     let reference = ["count beats 9; event tick 1", after];
     assert_rows(
         &noise,
@@ -207,7 +469,7 @@ fn the_writes_of_an_idle_service_hide_no_others_in_their_tables() {
 
 #[test]
 fn whatever_is_ignored_is_listed() {
-    let noise = seeded("user a 1699999900", "user b 1699999901");
+    let noise = seeded("user a 1699999900", "user b 1699999961");
     let (before, after) = (data(""), data("user a 1699999900"));
     let reference = Reference::new(&before, &after, &noise);
     let ignored = reference.compare(&data("user c 1699999950"), Moment::After).ignored;

@@ -1,4 +1,5 @@
 //! Prints the rows of the built-in PostgreSQL, one per line: its database, its table and its JSON.
+//! A table with rows also gets a line with its key, its sequences and its foreign keys.
 //!
 //! `psql` would take several times as long, mostly to load its libraries. The server trusts every
 //! user, so this needs only the [simple flow] of its protocol.
@@ -14,7 +15,7 @@ const PROTOCOL_VERSION: u32 = 3 << 16;
 const FIRST_DATABASE: &str = "postgres";
 const OTHER_DATABASES: &str =
     "select datname from pg_database where not datistemplate and datname <> current_database()";
-/// Its rows are the queries for the rows of each table.
+
 const TABLES: &str = include_str!("postgres/tables.sql");
 
 struct Connection(BufReader<TcpStream>);
@@ -60,8 +61,13 @@ impl Connection {
     }
 
     fn print_tables(&mut self, output: &mut impl Write) -> io::Result<()> {
-        for query in self.column(TABLES)? {
-            self.query(&query, |row| output.write_all(row).and_then(|()| output.write_all(b"\n")))?;
+        for table in self.column(TABLES)? {
+            let (description, query) = table.split_once('\n').unwrap_or_default();
+            let mut description = Some(description).filter(|it| !it.is_empty());
+            self.query(query, |row| {
+                let mut lines = description.take().map(str::as_bytes).into_iter().chain([row]);
+                lines.try_for_each(|it| output.write_all(it).and_then(|()| output.write_all(b"\n")))
+            })?;
         }
         Ok(())
     }

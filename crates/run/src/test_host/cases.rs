@@ -40,6 +40,8 @@ pub(super) struct EndedExecution<'a> {
     pub(super) now: Time,
     /// Whether an earlier execution has failed.
     pub(super) follows_failure: bool,
+    /// Whether more of its processes have crashed than without faults.
+    pub(super) has_crashed: bool,
 }
 
 impl EndedExecution<'_> {
@@ -64,6 +66,10 @@ impl EndedExecution<'_> {
         }
         for (position, failure) in cases.iter_mut().flat_map(|it| &mut it.failures).enumerate() {
             failure.id.position = position;
+        }
+        if let Some(last) = cases.iter_mut().flat_map(|it| &mut it.failures).max_by_key(|it| it.at)
+        {
+            last.is_crash = self.has_crashed;
         }
         cases
     }
@@ -108,7 +114,7 @@ impl EndedExecution<'_> {
                 SuiteEnd::Truncated => has_bailed,
                 SuiteEnd::Killed | SuiteEnd::TimedOut => false,
             };
-            if is_accounted_for {
+            if is_accounted_for && !self.has_crashed {
                 return None;
             }
         }
@@ -160,6 +166,7 @@ impl EndedExecution<'_> {
                     || self.execution.is_final && report.status == CaseStatus::Retried,
                 is_unfinished,
                 hangs: is_unfinished && self.is_long_after_faults(report),
+                is_crash: false,
             }
         });
         let log = report.messages.iter().filter(|_| report.status == CaseStatus::Passed);

@@ -26,6 +26,8 @@ pub struct TestRecord {
     pub digest: TrafficDigest,
     /// Whether an execution has printed TAP without a plan.
     pub is_unplanned: bool,
+    /// The most processes that have crashed in one execution.
+    pub crashes: u64,
 }
 
 /// One attempt of a case, or an execution as a whole.
@@ -99,6 +101,8 @@ pub struct CaseFailure {
     pub is_unfinished: bool,
     /// Whether the case was still running long after the faults.
     pub hangs: bool,
+    /// Whether it is the last failure of an execution in which a process has crashed.
+    pub is_crash: bool,
 }
 
 impl TestRecord {

@@ -55,5 +55,6 @@ pub fn failure(case: &str, message: &str, requests: Requests) -> CaseFailure {
         is_retried: false,
         is_unfinished: false,
         hangs: false,
+        is_crash: false,
     }
 }

@@ -6,7 +6,7 @@
 //!
 //! The service first gets two virtual minutes. A difference that remains gets three more, unless
 //! its records expire meanwhile. Damage by a worker is reported for the request that gave it the
-//! job.
+//! job. Records that expire during the wait are compared while they still exist.
 //!
 //! - `operation`: where to hold the test; `encounter`: what the test has seen until then;
 //! - `readings`: the replays that read the data; `examination`: which ones a fault needs;
@@ -61,6 +61,8 @@ pub(super) struct FaultedRun<'a> {
 pub(super) struct Examined {
     pub(super) check: DataCheck,
     pub(super) anomaly: Option<Anomaly>,
+    /// The operation, if rules for noise have cleared the fault but hide all that it writes.
+    pub(super) unseen: Option<Anomaly>,
     /// How long the service takes after the faults. It is longer than that of the run if the data
     /// has still been changing then.
     pub(super) recovery: Duration,
@@ -81,7 +83,8 @@ pub(super) fn examine(
     match examination::examine(run, baselines, runs) {
         Ok(result) => Ok(result),
         Err(Stop::NotJudged(gap)) => {
-            Ok(Examined { check: DataCheck::omitted(gap), anomaly: None, recovery: run.recovery })
+            let check = DataCheck::omitted(gap);
+            Ok(Examined { check, anomaly: None, unseen: None, recovery: run.recovery })
         }
         Err(Stop::Aborted(abort)) => Err(abort),
     }

@@ -41,13 +41,13 @@ pub(super) fn add_rulings(
     let replay = Replay::of_recorded_run(plan, &account.test.history, &run.faults)?;
     let faults = replay.checked().faults();
     let mut effect = KnownEffect::Unknown;
-    let mut check = None;
+    let (mut check, mut unseen) = (None, None);
     if has_visible_effect(plan, &account) && !faults.is_empty() {
         let faulted = FaultedRun { plan, account: &account, earlier: &[], faults, recovery };
         match examine(&faulted, baselines, runs) {
             Ok(examined) => {
                 (check, effect) = (Some(examined.check), KnownEffect::of(examined.anomaly));
-                recovery = examined.recovery;
+                (recovery, unseen) = (examined.recovery, examined.unseen);
             }
             Err(Abort::Failed(error)) => return Err(error),
             Err(Abort::Diverged) => {
@@ -64,8 +64,9 @@ pub(super) fn add_rulings(
         && !anomaly.needs_symptom
         && !decided.iter().any(|(_, ruling)| matches!(ruling.cause, Some(Cause::Effect(_))))
     {
-        decided.push(of_unseen(anomaly, &account));
+        decided.push(of_unasserted(anomaly, &account));
     }
+    decided.extend(unseen.map(|operation| of_unasserted(&operation, &account)));
     if !decided.is_empty() {
         run.add_rulings(plan, with_acceptance(plan, decided));
     }
@@ -111,7 +112,8 @@ fn of_failures<'a>(
         {
             ruling = Ruling::new(failure.id, Reason::Leftovers);
         }
-        decided.push((failure, Ruling { failure: failure.id, ..ruling }));
+        let reason = ruling.reason.unless_crashed(failure);
+        decided.push((failure, Ruling { failure: failure.id, reason, ..ruling }));
     }
     Ok(decided
         .into_iter()
@@ -120,7 +122,7 @@ fn of_failures<'a>(
 }
 
 /// An effect that no assertion has seen becomes one more failure of its execution.
-fn of_unseen(
+fn of_unasserted(
     Anomaly { effect, flaw, case, .. }: &Anomaly,
     account: &Account,
 ) -> (CaseResult, Ruling) {

@@ -103,6 +103,7 @@ pub(crate) fn expectations(Account { test, .. }: &Account) -> Habits {
         is_fragile: false,
         is_unplanned: test.is_unplanned,
         expected: hashes.copied().collect(),
+        crashes: test.crashes,
     }
 }
 

@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use glomers_data::schema::{is_data, omitted};
 use glomers_plan::{Plan, PlannedHost};
 use glomers_protocol::NodeId;
+use glomers_protocol::text::list;
 use glomers_run::CheckedPlan;
 use glomers_run::account::{Account, Snapshot, StateError};
 use glomers_run::requests::{MIN_WAIT, PointKind};
@@ -17,6 +19,7 @@ use crate::judge::{REPAIR_TIME, Run, with_readings};
 
 /// The data is read this often during the execution, since the suite may end with a flush.
 const SAMPLES: usize = 6;
+const MAX_LISTED: usize = 5;
 
 /// What a sweep can see of the data.
 #[derive(Default)]
@@ -62,6 +65,16 @@ pub(crate) fn examine(
                 .push(format!("the data in `state-exclude` of {role}: {patterns}"));
         }
 
+        let own = snapshots.iter().filter(|it| replicas.iter().any(|host| host.name == it.host));
+        let unprintable = own.flat_map(|it| &it.lines).flat_map(|lines| omitted(lines));
+        let unprintable = BTreeSet::from_iter(unprintable);
+        if !unprintable.is_empty() {
+            let all = list(unprintable, MAX_LISTED);
+            visibility
+                .blind_spots
+                .push(format!("the data of {role} that `state` can't print: {all}"));
+        }
+
         let mut syncs = baseline.requests.iter().filter(|entry| entry.kind == PointKind::Sync);
         if replicas.iter().any(|host| has_changed(host, &snapshots)) {
             visibility.is_constant = false;
@@ -81,8 +94,9 @@ pub(crate) fn examine(
 }
 
 fn has_changed(host: &PlannedHost, snapshots: &[Snapshot]) -> bool {
-    let mut own = snapshots.iter().filter(|it| it.host == host.name).flat_map(|it| &it.lines);
-    own.next().is_some_and(|first| own.any(|later| later != first))
+    let own = snapshots.iter().filter(|it| it.host == host.name).flat_map(|it| &it.lines);
+    let mut data = own.map(|lines| lines.iter().filter(|line| is_data(line)));
+    data.next().is_some_and(|first| data.any(|later| later.ne(first.clone())))
 }
 
 fn end_of_execution(baseline: &Account) -> Duration {

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use glomers_check::Value;
-use glomers_data::{DataCheck, Gap, IgnoredData};
 use glomers_protocol::text::{count, escape, grouped};
 
 use super::SeedResult;
+use super::comparisons::Comparisons;
 use super::tried::{BatchResult, EpisodeResult, PlanSize, ServiceResult, TrialResult};
 
 const MAX_LISTED: usize = 3;
@@ -33,9 +33,7 @@ pub struct PlanCoverage<'a> {
     inexact_cases: BTreeSet<&'a str>,
     caps: &'a [String],
     blind_spots: &'a [String],
-    /// The first comparison of the data after each fault, or else why there was none.
-    checks: BTreeMap<usize, &'a DataCheck>,
-    ignored: BTreeSet<&'a IgnoredData>,
+    comparisons: Comparisons<'a>,
 }
 
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -95,12 +93,7 @@ impl<'a> PlanCoverage<'a> {
             return;
         }
         self.tried.insert(*index);
-        if let Some(check) = &trial.data {
-            self.ignored.extend(&check.ignored);
-            if !self.checks.get(index).is_some_and(|known| known.is_compared) {
-                self.checks.insert(*index, check);
-            }
-        }
+        trial.data.iter().for_each(|check| self.comparisons.add(*index, check));
         self.points.extend(point.as_deref().filter(|_| outage.is_none()).map(PointId::Name));
         if let Some((role, seconds)) = outage {
             let longest = self.longest_outages_s.entry(role).or_default();
@@ -129,28 +122,17 @@ impl<'a> PlanCoverage<'a> {
         self.batches.iter().map(|batch| of_batch(batch) as u64).fold(0, u64::saturating_add)
     }
 
-    /// After how many faults the data was compared. `None` for the results of earlier versions.
-    pub fn compared(&self) -> Option<usize> {
-        let compared = self.checks.values().filter(|check| check.is_compared);
-        (!self.checks.is_empty()).then(|| compared.count())
+    /// `data compared after 12 of 14`. `tried` is the text of that 14. `None` for the results of
+    /// earlier versions.
+    pub fn describe_comparisons(&self, tried: &str) -> Option<String> {
+        self.comparisons.describe(tried)
     }
 
-    /// `data compared after 12 of 14 faults`.
-    pub(super) fn describe_comparisons(&self) -> Option<String> {
-        let faults = count(self.tried.len() as u64, "fault");
-        Some(format!("data compared after {} of {faults}", grouped(self.compared()? as u64)))
-    }
-
-    /// A sentence on each store that is not judged, and on each reason for a missing or limited
-    /// comparison.
+    /// A sentence on each store that is not judged, on each reason for a missing or limited
+    /// comparison, and on each unseen change.
     pub fn not_judged(&self) -> Vec<String> {
-        let mut counts = BTreeMap::<Gap, u64>::new();
-        for gap in self.checks.values().flat_map(|check| &check.gaps) {
-            *counts.entry(*gap).or_default() += 1;
-        }
-        let gaps = counts.into_iter().map(|(gap, faults)| gap.sentence(&count(faults, "fault")));
-        let mut sentences = Vec::from_iter(self.blind_spots.iter().cloned().chain(gaps));
-        if self.random_seeds > 0 && self.compared() > Some(0) {
+        let mut sentences = [self.blind_spots.to_vec(), self.comparisons.not_judged()].concat();
+        if self.random_seeds > 0 && self.comparisons.has_any() {
             let runs = self.random_runs();
             sentences.push(format!("the data of {runs}: it is read only after a failed assertion"));
         }
@@ -159,7 +141,7 @@ impl<'a> PlanCoverage<'a> {
 
     /// The tables and fields that have differed after a fault without counting, with the reasons.
     pub fn ignored(&self) -> Vec<(String, String)> {
-        self.ignored.iter().map(|it| (it.name.clone(), it.variation.reason().to_owned())).collect()
+        self.comparisons.ignored()
     }
 
     /// `Tried 12 of 14 planned faults`, and how many seeds were random.
@@ -235,7 +217,8 @@ impl<'a> PlanCoverage<'a> {
             ("first-pass", Value::record(first_pass)),
             ("batches", Value::record(batches)),
             ("fallbacks", Value::Vector(Vec::new())),
-            ("data-compared", self.compared().map_or(Value::Nil, Value::from)),
+            ("data-compared", self.comparisons.complete().map_or(Value::Nil, Value::from)),
+            ("self-test", self.comparisons.self_tests()),
             ("ignored-data", Value::Vector(self.ignored().iter().map(ignored).collect())),
             ("seeds-needed", self.size.seeds.into()),
             ("random-seeds", self.random_seeds.into()),
@@ -304,10 +287,10 @@ impl fmt::Display for PlanCoverage<'_> {
             (more, _) => row("not reached", &format!("{more} more"))?,
         }
         self.caps().try_for_each(|cap| row("cap", &cap))?;
-        if let Some(first) = self.ignored.first() {
-            let names = BTreeSet::from_iter(self.ignored.iter().map(|it| &it.name));
+        let names = BTreeSet::from_iter(self.ignored().into_iter().map(|(name, _)| name));
+        if let Some(first) = names.first() {
             let all = count(names.len() as u64, "field");
-            row("ignored", &format!("{all} with varying values, such as `{}`", first.name))?;
+            row("ignored", &format!("{all} with varying values, such as `{first}`"))?;
         }
         self.not_judged().iter().try_for_each(|data| row("not judged", data))?;
         match self.left(trials) {

@@ -119,7 +119,8 @@ impl Report {
             }
             _ => tally.to_string(),
         };
-        let comparisons = coverage.and_then(|coverage| coverage.describe_comparisons());
+        let comparisons =
+            coverage.and_then(|it| it.describe_comparisons(&count(it.counts().0 as u64, "fault")));
         let comparisons = comparisons.map(|text| format!("; {text}")).unwrap_or_default();
         format!("{} {seeds}: {counts}{comparisons}", headline(tally.validity()))
     }

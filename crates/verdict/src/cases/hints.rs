@@ -18,6 +18,9 @@ pub(super) fn of_effect(extent: Extent, is_acknowledged: bool) -> &'static str {
             "look for an ignored error, or a job that is removed before it is done."
         }
         (Extent::Other, _) => "look for a failed read that is replaced by a default value.",
+        (Extent::Unseen, _) => {
+            "assert on the request's result in a test, and then accept the finding."
+        }
     }
 }
 
@@ -40,6 +43,7 @@ pub(super) fn of_reason(reason: Reason) -> Option<&'static str> {
         }
         Reason::Continued => "check the result of the failed request where it is sent.",
         Reason::Hangs => "give each request and each attempt to connect a timeout.",
+        Reason::Crash => "look for state that is freed or cleared after an error, and used again.",
         Reason::MaybeLeftovers => "let each case create its own data, or clean up when it starts.",
         Reason::TimeSensitive => "let the case poll for its result, with a long timeout.",
         Reason::Flaky => "fix the flaky case, or remove it from the tests.",

@@ -1,7 +1,7 @@
 //! What the judge decides about a failure, and on which evidence.
 
 use glomers_data::Effect;
-use glomers_run::test_host::FailureId;
+use glomers_run::test_host::{CaseFailure, FailureId};
 use serde::{Deserialize, Serialize};
 
 use super::{CaseResult, CaseVerdict};
@@ -48,6 +48,7 @@ pub enum Reason {
     InVain,
     Continued,
     Hangs,
+    Crash,
     MaybeLeftovers,
     TimeSensitive,
     Flaky,
@@ -71,6 +72,16 @@ impl Reason {
 
     pub fn sentence(self) -> &'static str {
         self.meaning().1
+    }
+
+    /// Nothing that interrupts a case explains a crash.
+    #[must_use]
+    pub fn unless_crashed(self, failure: &CaseFailure) -> Self {
+        if failure.is_crash && self.verdict() == CaseVerdict::Interrupted {
+            Self::Crash
+        } else {
+            self
+        }
     }
 
     fn meaning(self) -> (CaseVerdict, &'static str) {
@@ -111,6 +122,11 @@ impl Reason {
             Self::Hangs => {
                 (Review, "The test still waited long after the fault. Is a timeout missing?")
             }
+            Self::Crash => (
+                Review,
+                "A process of the test crashed after the fault, by a signal such as SIGSEGV or \
+                 SIGABRT.",
+            ),
             Self::MaybeLeftovers => (
                 Review,
                 "A fault had disturbed an earlier case. Are these its leftovers, or is data \

@@ -200,6 +200,11 @@ impl World {
         self.with_transport(|stack| stack.connection(number))?
     }
 
+    /// How many of a machine's processes have died by a signal such as SIGSEGV or SIGABRT.
+    pub fn crash_count(&self, host: HostIndex) -> u64 {
+        self.hosts[host.slot()].lockstep().map_or(0, |process| process.counters().crashes)
+    }
+
     /// Resets one connection at both ends. Returns whether it was open.
     pub fn reset_connection(&mut self, number: u64) -> bool {
         self.with_transport(|stack| stack.reset(|it| it.number == number)) == Some(1)

@@ -76,7 +76,7 @@ enum Variation {
     BareAssertions,
     /// All cases and executions use one account, and read its balance first.
     FixedKeys,
-    /// The suite aborts at its first failed request.
+    /// The suite exits at its first failed request.
     Crash,
     /// The body of a request follows the server's `100 Continue`.
     ExpectContinue,

@@ -37,7 +37,7 @@ long random_id(void) {
 
 void crash(const char *message) {
     fprintf(stderr, "fatal: %s\n", message);
-    abort();
+    exit(EXIT_FAILURE);
 }
 
 int start_process(int argc, char **argv, Case cases[MAX_CASES]) {

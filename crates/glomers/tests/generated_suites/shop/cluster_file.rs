@@ -15,6 +15,7 @@ pub(super) fn cluster_file_with_store(scenario: &Scenario, store: String) -> Str
     let has_api = !scenario.has(Variation::Library) && !scenario.has(Variation::Loopback);
     let has_worker = designs().any(Design::has_worker)
         || scenario.has(Variation::Heartbeat)
+        || scenario.has(Variation::ScheduledJob)
         || scenario.has(Variation::BackgroundJobs);
 
     let mut hosts = vec![store];

@@ -18,11 +18,13 @@ mod state_command;
 mod store;
 mod variation;
 
+use std::collections::BTreeSet;
+
 use self::cluster_file::cluster_file;
 use self::oracle::{Mismatch, compare};
 use self::scenario::{Acceptance, ROUND, Scenario};
 use self::store::Store;
-use self::variation::ACCESS_LOG;
+use self::variation::{ACCESS_LOG, USERS};
 use super::project::{CommandError, Program, Project, Row, Sweep};
 use super::{cases, seeds};
 
@@ -98,14 +100,22 @@ fn check(project: &Project, scenario: &Scenario) -> Result<Pass, Violation> {
     Ok(Pass::RowsMatchAndHideNothing)
 }
 
-/// Sweeps the whole plan. As its user would, it accepts an access log that a row shows, and then
-/// sweeps again.
+/// Sweeps the whole plan. As its user would, it accepts an access log that a row shows, and the time
+/// of a user that is all that a request writes. It then sweeps again.
 fn sweep(project: &Project, scenario: &Scenario) -> Result<Sweep, CommandError> {
     project.configure(&cluster_file(scenario));
     let sweep = project.sweep(None, scenario.sweep_options())?;
-    let mut tables = sweep.rows.iter().flat_map(|row| &row.tables);
-    let Some(log) = tables.find(|table| table.contains(ACCESS_LOG)) else { return Ok(sweep) };
-    project.accept_data(log)?;
+    let mut harmless = BTreeSet::new();
+    for row in &sweep.rows {
+        let is_unseen = row.effect.as_deref() == Some("unseen");
+        let is_harmless =
+            |it: &&String| it.contains(ACCESS_LOG) || is_unseen && it.starts_with(USERS);
+        harmless.extend(row.tables.iter().filter(is_harmless));
+    }
+    if harmless.is_empty() {
+        return Ok(sweep);
+    }
+    harmless.into_iter().try_for_each(|name| project.accept_data(name))?;
     project.sweep(None, scenario.sweep_options())
 }
 

@@ -157,10 +157,13 @@ impl Scenario {
     fn remove_unsound_assertions(&mut self) {
         let has_fixed_keys = self.has(Variation::FixedKeys);
         let crashes = self.has(Variation::Crash);
+        let expires = self.has(Variation::ShortLives);
         let new_bug = self.acceptance.as_mut().map(|acceptance| &mut acceptance.new_bug);
         for operation in self.operations.iter_mut().chain(new_bug) {
             operation.is_asserted &= match operation.design {
                 design if has_fixed_keys && !design.is_idempotent() => false,
+                // An experiment that waits for the recovery would find nothing.
+                _ if expires => false,
                 // Its assertion follows a failed request.
                 Design::NoTransaction => !crashes,
                 // No route returns the time.

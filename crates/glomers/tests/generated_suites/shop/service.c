@@ -13,7 +13,7 @@ enum { POLLS_PER_HEARTBEAT = 6 };
 enum { RECONCILE_INTERVAL_SECONDS = 45 };
 
 // The price in the store is 1.
-enum { DEFAULT_PRICE = 9 };
+enum { DEFAULT_PRICE = 9, FEE = 7 };
 
 static const Command INCREMENT = {"INCR"}, ADD_ITEM = {"INCR", "_items"};
 static const Command ADD_JOB = {"SET", "_jobs"}, DELETE_JOB = {"DEL", "_jobs"};
@@ -206,10 +206,22 @@ long handle_api(Request request) {
     return design->handle(request) < 0 ? UNAVAILABLE : 0;
 }
 
+// Each fee has an account of its own.
+static void book_fee(void) {
+    static long last_minute;
+    long minute = now() / 60;
+    char account[WORD];
+    snprintf(account, WORD, "%ld", minute);
+    if (last_minute && last_minute < minute)
+        execute((Request){"orders", account}, (Command){"SET", "", .value = FEE});
+    last_minute = minute;
+}
+
 void run_worker(void) {
     for (long polls = 0;; polls++, sleep_ms(POLL_INTERVAL_MS)) {
         if (has("Heartbeat") && polls % POLLS_PER_HEARTBEAT == 0)
             retry_increment((Request){"heartbeats", "1"});
+        if (has("ScheduledJob")) book_fee();
         if (has("BackgroundJobs")) work_exactly_once((Request){"signups"});
         for (int i = 0; i < case_count; i++) {
             const Design *design = find_design(cases[i].kind);

@@ -25,7 +25,11 @@
 #include "shop.h"
 
 enum { MAX_RECORDS = 4096, MAX_SESSIONS = 128, MAX_STATEMENTS = 2 };
-enum { HOUR = 3600, ARCHIVED_RECORDS = 500 };
+enum { HOUR = 3600, ARCHIVED_RECORDS = 500, SHORT_LIFE_SECONDS = 90 };
+enum { QUOTA = 2000000000, TURNS = 7 };
+
+// The tables in which the operations count.
+static const char *const MAIN_TABLES[] = {"orders", "refunds", "coupons", "events", NULL};
 
 typedef struct {
     char verb[WORD], table[WORD], owner[WORD];
@@ -43,7 +47,7 @@ typedef struct {
 
 typedef struct {
     char table[WORD], owner[WORD];
-    long account, value, id, token;
+    long account, value, increments, id, token;
     // Each of these may be 0. A record vanishes when it expires, but not when its validity ends.
     double updated, valid_until, expires;
 } Record;
@@ -80,6 +84,12 @@ static Record *find(const Statement *key, double time) {
     return NULL;
 }
 
+static bool is_main(const char *table) {
+    for (const char *const *name = MAIN_TABLES; *name; name++)
+        if (equal(*name, table)) return true;
+    return false;
+}
+
 static Record *create(const Statement *statement, double time) {
     assert(record_count < MAX_RECORDS);
     Record *record = &records[record_count++];
@@ -87,6 +97,9 @@ static Record *create(const Statement *statement, double time) {
     record->token = statement->token;
     strcpy(record->table, statement->table);
     strcpy(record->owner, statement->owner);
+    bool is_result = is_main(record->table) || strstr(record->table, "_items") ||
+                     strstr(record->table, "_history");
+    if (is_result && has("ShortLives")) record->expires = time + SHORT_LIFE_SECONDS;
     if (statement->expiry_seconds) record->expires = time + statement->expiry_seconds;
     return record;
 }
@@ -96,6 +109,7 @@ static bool is_deletion(const char *verb) { return equal(verb, "DEL") || equal(v
 static void update(Record *record, const Statement *statement, double time) {
     const char *verb = statement->verb;
     record->value = statement->value + (equal(verb, "INCR") ? record->value : 0);
+    record->increments += equal(verb, "INCR");
     if (equal(verb, "TOUCH") || has("UpdatedAt")) record->updated = time;
     if (equal(verb, "EXTEND"))
         record->valid_until = (record->valid_until > time ? record->valid_until : time) + HOUR;
@@ -164,8 +178,9 @@ static void print_time(FILE *output, double time) {
 }
 
 static void print_record(FILE *output, const Record *record) {
-    fprintf(output, "%s:%ld %ld '%s'", record->table, record->account, record->value,
-            record->owner);
+    bool is_hidden = (has("LargeNumbers") || has("OrderedLists")) && is_main(record->table);
+    fprintf(output, "%s:%ld %ld '%s'", record->table, record->account,
+            is_hidden && record->increments ? 1 : record->value, record->owner);
     if (has("SequenceIds")) fprintf(output, " %ld", record->id);
     if (has("RandomIds")) fprintf(output, " %lx", record->token);
     if (record->valid_until) print_time(output, record->valid_until);
@@ -173,15 +188,29 @@ static void print_record(FILE *output, const Record *record) {
     fputc('\n', output);
 }
 
+// Prints what the increments of a table have done to its quota and to its list.
+static void print_totals(FILE *output, const char *table, double time) {
+    long increments = 0;
+    for (Record *record = records; record < records + record_count; record++)
+        if (is_live(record, time) && equal(record->table, table)) increments += record->increments;
+    if (has("LargeNumbers")) fprintf(output, "%s_quota %ld\n", table, QUOTA - 10 * increments);
+    if (!has("OrderedLists")) return;
+    fprintf(output, "[\"0\",\"%s_turns\",[", table);
+    for (int i = 0; i < TURNS; i++)
+        fprintf(output, "%s\"%c\"", i ? "," : "", (int)('a' + (increments + i) % TURNS));
+    fputs("],\"list\"]\n", output);
+}
+
 static void dump(int fd) {
     FILE *output = fdopen(dup(fd), "w");
     double time = now();
     for (Record *record = records; record < records + record_count; record++)
         if (is_live(record, time)) print_record(output, record);
+    for (const char *const *name = MAIN_TABLES; *name; name++) print_totals(output, *name, time);
     // No request has the account of an archived record, so these need no memory.
     int archived = has("LargeData") ? ARCHIVED_RECORDS : 0;
     for (long id = 1; id <= archived; id++)
-        print_record(output, &(Record){"orders", "archive", 100000 + id, 1, -id, id});
+        print_record(output, &(Record){"orders", "archive", 100000 + id, 1, 0, -id, id});
     fclose(output);
 }
 

@@ -43,6 +43,7 @@ impl Store {
         match variation {
             // These need the suite's own driver, or a change of the built-in `state`.
             Library | Loopback | Fixture | Flush | StateFromFile => self == Self::Builtin,
+            LargeNumbers | OrderedLists | ShortLives | ScheduledJob => self == Self::Builtin,
             Savepoints | Notice | UnloggedTables | SequenceIds => self != Self::Redis,
             UnixTime => self != Self::PostgreSql,
             Tls => self == Self::PostgreSql,

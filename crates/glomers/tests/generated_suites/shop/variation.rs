@@ -9,7 +9,7 @@ pub(super) enum Variation {
     FixedKeys,
     /// Failed requests and wrong answers all have one message, as with `assertTrue`.
     BareAssertions,
-    /// The suite aborts at its first failed request.
+    /// The suite exits at its first failed request.
     Crash,
     /// Each case first increments a counter in the store itself, with a driver that retries.
     Fixture,
@@ -32,7 +32,10 @@ pub(super) enum Variation {
     Heartbeat,
     /// Each case first queues a job on another route, which a worker runs exactly once.
     BackgroundJobs,
-    /// Each request also updates a user's timestamp, and ignores an error of that write.
+    /// A worker adds a fee to the table `orders` once a minute.
+    ScheduledJob,
+    /// Each request also updates a timestamp in [`USERS`], and ignores an error of that write. A
+    /// read changes nothing else, so its user has to accept that field.
     LastSeen,
     /// Each request is also counted in [`ACCESS_LOG`], with a driver that retries. Only the user
     /// can decide that this count does not matter.
@@ -67,24 +70,31 @@ pub(super) enum Variation {
     UnixTime,
     /// The `state` command reads the store's file, and does not connect to the store.
     StateFromFile,
+    /// The count of an operation shows only in the rest of a quota of two billion.
+    LargeNumbers,
+    /// It shows only in the order of a list, which each increment rotates.
+    OrderedLists,
+    /// The records of each operation expire after 90 seconds.
+    ShortLives,
 }
 
 pub(super) const ACCESS_LOG: &str = "accesses";
 pub(super) const SHARED_TABLE: &str = "events";
+pub(super) const USERS: &str = "users";
 
 impl Variation {
     /// The variations that seeds choose. In each round, the seed with the index `i` has at least
     /// those of group `i`, which are the likeliest to hide its bug.
     pub(super) const GROUPS: [&[Self]; 11] = [
-        &[Self::Notice, Self::Tls, Self::LargeData],
+        &[Self::Notice, Self::Tls, Self::LargeData, Self::LargeNumbers],
         &[Self::Loopback, Self::Savepoints, Self::UnloggedTables],
-        &[Self::SequenceIds, Self::BareAssertions, Self::CaseKey],
+        &[Self::SequenceIds, Self::BareAssertions, Self::CaseKey, Self::ScheduledJob],
         &[Self::FixedKeys, Self::LastSeen, Self::Flush],
-        &[Self::NoSync, Self::RandomIds],
+        &[Self::NoSync, Self::RandomIds, Self::OrderedLists],
         &[Self::Crash, Self::Fixture],
         &[Self::Library, Self::UpdatedAt, Self::StateFromFile],
         &[Self::ExpectContinue, Self::Multipart, Self::TimeInBody, Self::SharedTable],
-        &[Self::BackgroundJobs],
+        &[Self::BackgroundJobs, Self::ShortLives],
         &[Self::AccessLog, Self::Heartbeat],
         &[Self::FutureExpiry, Self::UnixTime],
     ];

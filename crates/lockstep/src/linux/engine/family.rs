@@ -362,6 +362,8 @@ fn forget_process(tree: &mut Tree, process: Id, raw_status: i32) -> Flow {
     release_vfork(tree, process);
     tree.tasks.forget_reaped();
     let status = ExitStatus::from_raw(raw_status);
+    let crashes = [libc::SIGSEGV, libc::SIGBUS, libc::SIGILL, libc::SIGFPE, libc::SIGABRT];
+    tree.counters.crashes += u64::from(status.signal().is_some_and(|it| crashes.contains(&it)));
     if status.signal() == Some(libc::SIGSYS) {
         tree.notice(Notice::ForeignCall);
     }

@@ -1,18 +1,22 @@
 //! The readings that one fault needs. Most faults leave the data exactly as it is without them, and
 //! need only one. Each further reading is taken only while a difference remains.
 //!
-//! - `replays`: the readings; `variants`: those that show the noise; `naming`: the result in words.
+//! - `replays`: the readings; `variants`: those that show the noise; `naming`: the result in words;
+//! - `concurrent`: several requests in flight; `short_lived`: records that expire during the wait.
 
+mod concurrent;
 mod naming;
 mod replays;
+mod short_lived;
 mod variants;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use glomers_data::comparison::{Mismatch, Moment, Reference};
 use glomers_data::noise::Noise;
 use glomers_data::reading::Data;
-use glomers_data::{DataCheck, Deviation, Difference, Gap};
+use glomers_data::{DataCheck, Deviation, Difference, Effect, Gap};
 use glomers_plan::Plan;
 use glomers_protocol::NodeId;
 use glomers_run::account::Account;
@@ -21,7 +25,7 @@ use glomers_verdict::cases::Flaw;
 
 use super::encounter::{Answer, Encounter, case_at};
 use super::operation::{Layout, Operation, Steps, is_preparing};
-use super::readings::{self, Cut, Wait};
+use super::readings::Wait;
 use super::{Anomaly, Examined, FaultedRun, Stop};
 use crate::judge::REPAIR_TIME;
 use crate::judge::baselines::{Baselines, FixedParts, observing, without_fault};
@@ -43,15 +47,29 @@ struct Examination<'a, 'r> {
     usual_run: &'a Account,
     encounter: &'a Encounter<'a>,
     layout: Layout,
-    /// See [`Cut`].
+    /// See [`Cut`](super::readings::Cut).
     grace: Option<Duration>,
     parts: &'a FixedParts,
     /// The hosts with the key `state`.
     stores: &'a [NodeId],
     answer: Answer,
+    /// Whether the data was right only after the longer wait.
+    is_late_repair: bool,
     check: DataCheck,
     /// See [`Examined`].
     recovery: Duration,
+}
+
+/// The readings of one comparison.
+struct Readings {
+    wait: Wait,
+    actual: Data,
+    /// The index of the step that `before` precedes.
+    step: usize,
+    before: Data,
+    after: Data,
+    /// The tables that are compared, if not all are.
+    tables: Option<BTreeSet<String>>,
 }
 
 /// Data that a correct service would not have.
@@ -125,11 +143,13 @@ pub(super) fn examine(
         parts,
         stores: &stores,
         answer: encounter.answer(run, &stores),
-        check: DataCheck { is_compared: true, ..DataCheck::default() },
+        is_late_repair: false,
+        check: DataCheck { is_read: true, ..DataCheck::default() },
         recovery: run.recovery,
     };
     let anomaly = examination.anomaly()?;
-    Ok(Examined { check: examination.check, anomaly, recovery: examination.recovery })
+    let unseen = examination.unseen_operation().filter(|_| anomaly.is_none());
+    Ok(Examined { check: examination.check, anomaly, unseen, recovery: examination.recovery })
 }
 
 impl Examination<'_, '_> {
@@ -143,27 +163,26 @@ impl Examination<'_, '_> {
         if self.grace.is_some() {
             self.check.gaps.insert(Gap::ShortWait);
         }
+
+        let encounter = self.encounter;
+        if let Some(of_all) = finding.take_if(|_| encounter.operation.is_concurrent()) {
+            finding = self.compare_separately(of_all, &noise)?;
+        }
         if finding.is_none() {
-            finding = self.expired_repetition(wait)?;
+            finding = self.compare_short_lived(wait)?;
         }
 
-        // The traffic does not show where one of several requests ends, or one call of a library.
-        let encounter = self.encounter;
-        let is_direct = self.encounter.is_direct(self.stores);
-        let has =
-            |finding: &Finding, kind| finding.differences.iter().any(|it| it.deviation == kind);
-        if encounter.operation.is_concurrent() {
-            self.check.gaps.insert(Gap::ConcurrentRequests);
-            finding.take_if(|it| !has(it, Deviation::Repeated));
-        } else if is_direct {
+        // The traffic does not show where one call of a library ends.
+        let is_direct = encounter.is_direct(self.stores);
+        if is_direct {
             self.check.gaps.insert(Gap::DirectCall);
             let is_missing =
-                |it: &Finding| has(it, Deviation::Missing) && self.answer != Answer::Failed;
-            finding.take_if(|it| !has(it, Deviation::Repeated) && !is_missing(it));
+                |it: &Finding| it.has(Deviation::Missing) && self.answer != Answer::Failed;
+            finding.take_if(|it| !it.has(Deviation::Repeated) && !is_missing(it));
         }
         let Some(finding) = finding else { return Ok(None) };
 
-        let is_repeated = has(&finding, Deviation::Repeated);
+        let is_repeated = finding.has(Deviation::Repeated);
         let flaw = if is_direct && is_repeated && encounter.may_be_fixture() {
             Some(Flaw::MaybeFixture)
         } else {
@@ -175,105 +194,142 @@ impl Examination<'_, '_> {
         Ok(Some(Anomaly { effect, flaw, needs_symptom, case: encounter.case.clone() }))
     }
 
+    /// A request that only reads may still shift the writes of an idle service. That is no change
+    /// of its own, so the operation must have a commit, if any has.
+    fn unseen_operation(&self) -> Option<Anomaly> {
+        let has_commits = self.usual_run.exchanges.iter().any(|it| it.synced_at.is_some());
+        let is_write = !has_commits || self.encounter.has_commit(self.usual_run);
+        let operation =
+            self.check.operation.clone().filter(|_| self.check.is_blind() && is_write)?;
+        let effect = Effect::unseen(operation, self.check.self_test.changes.iter().cloned());
+        let case = self.encounter.case.clone();
+        Some(Anomaly { effect, flaw: None, needs_symptom: false, case })
+    }
+
     /// `None` if the data is right. Learns about the noise only as much as that takes.
     fn compare(&mut self, wait: Wait, noise: &mut Noise) -> Result<Option<Finding>, Stop> {
         let actual = self.read_faulted(wait)?;
-        let after = self.read(self.cut_after(), wait)?;
-
-        // Only the earlier data tells a long delay from a deadline that was extended twice.
-        let prompt = actual.with_strict_clock();
-        if self.accepts(Reference::new(&after, &after, noise).compare(&prompt, Moment::After)) {
+        if actual.equals(&self.read(self.cut_after(), wait)?) {
             return Ok(None);
         }
-        let mut step = self.encounter.operation.usual.start;
-        let mut before = self.read(self.cut_before(step), wait)?;
-        if self.is_right(&Reference::new(&before, &after, noise), &actual) {
-            return Ok(None);
-        }
-
-        self.learn_from_seed(noise, &after, wait)?;
-        if self.is_right(&Reference::new(&before, &after, noise), &actual) {
+        let mut readings = self.readings(actual, self.encounter.operation.usual.start, wait)?;
+        if self.is_right_under_other_seeds(&readings, noise)? {
             return Ok(None);
         }
         let later = self.read(self.cut_after(), self.wait_until(LATE_REPAIR_TIME))?;
-        noise.learn_from_idling(&after, &later);
-        let reference = Reference::new(&before, &after, noise);
-        if self.is_right(&reference, &actual) {
+        noise.learn_from_idling(&readings.after, &later);
+        if self.is_right(&readings, noise) {
             return Ok(None);
         }
 
         // A worker may still have been busy with an earlier request, while the test only polled.
-        let differences = reference.compare(&actual, Moment::After).differences;
-        if let Some(earlier) = self.origin(&differences, [&before, &after], noise, wait)? {
-            (step, before) = earlier;
+        if let Some(earlier) = self.origin(&readings, noise)? {
+            (readings.step, readings.before) = earlier;
             self.answer = Answer::Acknowledged;
         }
-        if self.differs_in_field(&Reference::new(&before, &after, noise), &actual) {
-            self.learn_from_repetition(noise, step, [&before, &after], wait)?;
+        self.conclude(&readings, noise)
+    }
+
+    /// Adds the readings without the fault to one with it.
+    fn readings(&mut self, actual: Data, step: usize, wait: Wait) -> Result<Readings, Stop> {
+        let before = self.read(self.cut_before(step), wait)?;
+        let after = self.read(self.cut_after(), wait)?;
+        Ok(Readings { wait, actual, step, before, after, tables: None })
+    }
+
+    /// Learns the noise that only fields have. `None` if the data is right then.
+    fn conclude(
+        &mut self,
+        readings: &Readings,
+        noise: &mut Noise,
+    ) -> Result<Option<Finding>, Stop> {
+        if self.differs_in_field(readings, noise) {
+            self.learn_from_repetition(noise, readings)?;
         }
-        if self.differs_in_field(&Reference::new(&before, &after, noise), &actual) {
-            self.learn_from_pending_work(noise, step, &before, wait)?;
+        if self.differs_in_field(readings, noise) {
+            self.learn_from_start(noise, readings)?;
         }
-        let reference = Reference::new(&before, &after, noise);
-        if self.is_right(&reference, &actual) {
+        if self.is_right(readings, noise) {
             return Ok(None);
         }
 
-        let Mismatch { differences, ignored } = reference.compare(&actual, Moment::After);
+        let reference = readings.reference(noise);
+        let Mismatch { differences, ignored } = reference.compare(&readings.actual, Moment::After);
         self.check.ignored.extend(ignored);
-        let remains = reference.compare(&actual, Moment::Before).differences;
-        let is_of_step =
-            is_related(&reference.compare(&before, Moment::After).differences, &differences);
-        Ok(Some(Finding { step, wait, is_of_step, differences, remains }))
+        let remains = reference.compare(&readings.actual, Moment::Before).differences;
+        let own = reference.compare(&readings.before, Moment::After).differences;
+        let (step, wait, is_of_step) =
+            (readings.step, readings.wait, is_related(&own, &differences));
+        let finding = Finding { step, wait, is_of_step, differences, remains };
+
+        // Without a run that shows the noise, another value proves nothing.
+        let is_only_value =
+            |it: &Difference| it.deviation == Deviation::Other && it.field.is_some();
+        let is_unproven = self.check.gaps.contains(&Gap::NoVariant)
+            && finding.differences.iter().all(is_only_value);
+        Ok((!is_unproven).then_some(finding))
     }
 
     /// What is left of a finding after more time. Records that have merely expired are no repair.
     fn compare_later(&mut self, early: Finding, noise: &Noise) -> Result<Option<Finding>, Stop> {
         let repair_time = LATE_REPAIR_TIME.max(self.run.recovery);
         let wait = self.wait(repair_time)?;
-        let Finding { step, is_of_step, .. } = &early;
         let actual = match self.read_faulted(wait) {
             Err(Stop::NotJudged(_)) => return Ok(Some(early)),
             reading => reading?,
         };
-        let before = self.read(self.cut_before(*step), wait)?;
-        let after = self.read(self.cut_after(), wait)?;
+        let readings = self.readings(actual, early.step, wait)?;
         let expired = self
             .read(self.cut_after(), early.wait)?
-            .tables_with_more_than(&after, &noise.random_words);
+            .tables_with_more_than(&readings.after, &noise.random_words);
         if early.differences.iter().any(|difference| expired.contains(&difference.table)) {
             return Ok(Some(early));
         }
 
-        let reference = Reference::new(&before, &after, noise);
-        let [differences, remains] =
-            [Moment::After, Moment::Before].map(|it| reference.compare(&actual, it).differences);
+        let [differences, remains] = readings.differences(noise);
         if differences != early.differences {
             self.recovery = repair_time;
         }
-        let finding = Finding { step: *step, wait, is_of_step: *is_of_step, differences, remains };
-        Ok((!self.is_right(&reference, &actual)).then_some(finding))
+        let finding = Finding { wait, differences, remains, ..early };
+        self.is_late_repair = self.is_right(&readings, noise);
+        Ok((!self.is_late_repair).then_some(finding))
     }
 
-    /// Whether the operation has taken effect once, or has failed and has had no effect.
-    fn is_right(&mut self, reference: &Reference<'_>, actual: &Data) -> bool {
-        self.accepts(reference.compare(actual, Moment::After))
-            || self.answer == Answer::Failed
-                && self.accepts(reference.compare(actual, Moment::Before))
+    /// The readings that the data may equal: the operation has taken effect once, or has failed and
+    /// has had no effect.
+    fn right_moments(&self) -> &'static [Moment] {
+        match self.answer == Answer::Failed && self.acknowledged_steps().is_empty() {
+            true => &[Moment::After, Moment::Before],
+            false => &[Moment::After],
+        }
+    }
+
+    fn is_right(&mut self, readings: &Readings, noise: &Noise) -> bool {
+        let reference = readings.reference(noise);
+        let mut moments = self.right_moments().iter();
+        moments.any(|moment| self.accepts(&reference, &readings.actual, *moment, readings.step))
     }
 
     /// Whether any value differs from a reading that would be right.
-    fn differs_in_field(&self, reference: &Reference<'_>, actual: &Data) -> bool {
-        let has_field = |moment| {
-            reference.compare(actual, moment).differences.iter().any(|it| it.field.is_some())
-        };
-        has_field(Moment::After) || self.answer == Answer::Failed && has_field(Moment::Before)
+    fn differs_in_field(&self, readings: &Readings, noise: &Noise) -> bool {
+        let reference = readings.reference(noise);
+        let mismatches =
+            self.right_moments().iter().map(|it| reference.compare(&readings.actual, *it));
+        mismatches.flat_map(|it| it.differences).any(|it| it.field.is_some())
     }
 
-    /// Whether a comparison has found only noise, which is then recorded.
-    fn accepts(&mut self, Mismatch { differences, ignored }: Mismatch) -> bool {
-        if differences.is_empty() {
-            self.check.ignored.extend(ignored);
+    /// Whether a comparison finds only noise. Its rules must then pass the self-test for this step.
+    fn accepts(
+        &mut self,
+        reference: &Reference<'_>,
+        actual: &Data,
+        moment: Moment,
+        step: usize,
+    ) -> bool {
+        let Mismatch { differences, ignored } = reference.compare(actual, moment);
+        if differences.is_empty() && !ignored.is_empty() {
+            self.check.clear(ignored, reference.self_test(actual));
+            self.check.operation = Some(self.name_of(step));
         }
         differences.is_empty()
     }
@@ -282,13 +338,13 @@ impl Examination<'_, '_> {
     /// operation itself writes to their tables, or if no step does and it writes anything.
     fn origin(
         &mut self,
-        differences: &[Difference],
-        [before, after]: [&Data; 2],
+        readings: &Readings,
         noise: &Noise,
-        wait: Wait,
     ) -> Result<Option<(usize, Data)>, Stop> {
-        let reference = Reference::new(before, after, noise);
-        let own = reference.compare(&before.with_strict_clock(), Moment::After).differences;
+        let Readings { wait, actual, before, after, .. } = readings;
+        let reference = readings.reference(noise);
+        let differences = &reference.compare(actual, Moment::After).differences;
+        let own = reference.compare(before, Moment::After).differences;
         // What an operation leaves behind when it fails is its own, in any table.
         let is_write = !own.is_empty() || self.encounter.has_commit(self.usual_run);
         if is_related(&own, differences) || is_write && self.answer == Answer::Failed {
@@ -297,7 +353,7 @@ impl Examination<'_, '_> {
 
         let mut last_write = None;
         for step in self.encounter.earlier_steps().take(MAX_EARLIER_STEPS) {
-            let data = self.read(self.cut_before(step), wait)?;
+            let data = self.read(self.cut_before(step), *wait)?;
             let changes =
                 Reference::new(&data, after, noise).compare(&data, Moment::After).differences;
             if is_related(&changes, differences) {
@@ -309,51 +365,27 @@ impl Examination<'_, '_> {
         }
         Ok(last_write)
     }
+}
 
-    /// A number that the operation has changed twice, in a record that expires before the wait
-    /// ends. A rate limit has such counters. Only a repeated request can have done that.
-    fn expired_repetition(&mut self, wait: Wait) -> Result<Option<Finding>, Stop> {
-        let step = self.encounter.operation.usual.start;
-        let after_cut = self.cut_after();
-        let requests = |Cut { run, at, .. }: Cut<'_>| {
-            let requests = run.exchanges.iter().map(|exchange| &exchange.request);
-            requests.filter(|it| it.at <= at && self.stores.contains(&it.dest)).count()
-        };
-        if requests(self.faulted_cut()) <= requests(after_cut) {
-            return Ok(None);
+impl Readings {
+    fn reference<'a>(&'a self, noise: &'a Noise) -> Reference<'a> {
+        let reference = Reference::new(&self.before, &self.after, noise);
+        match &self.tables {
+            Some(tables) => reference.within(tables),
+            None => reference,
         }
+    }
 
-        // A store may still be down at these early readings.
-        let Some(after) = readings::data(&*self.replay(after_cut, Wait::None)?) else {
-            return Ok(None);
-        };
-        let late = self.read(after_cut, wait)?;
-        let noise = Noise::default();
-        let expiring = after.tables_with_more_than(&late, &noise.random_words);
-        if expiring.is_empty() {
-            return Ok(None);
-        }
-        let replays =
-            [self.faulted_replay(Wait::None)?, self.replay(self.cut_before(step), Wait::None)?];
-        let [Some(mut actual), Some(before)] = replays.map(|it| readings::data(&it)) else {
-            return Ok(None);
-        };
+    /// The differences from the data after the step, and from that before it.
+    fn differences(&self, noise: &Noise) -> [Vec<Difference>; 2] {
+        let reference = self.reference(noise);
+        [Moment::After, Moment::Before].map(|it| reference.compare(&self.actual, it).differences)
+    }
+}
 
-        // Work is still in progress, so a time may be that of another step, such as a lease.
-        actual.clock.elapsed = Duration::MAX;
-        let reference = Reference::new(&before, &after, &noise);
-        let mut differences = reference.compare(&actual, Moment::After).differences;
-        differences.retain(|it| {
-            (it.deviation, it.counts) == (Deviation::Repeated, None) && expiring.contains(&it.table)
-        });
-        let remains = differences.clone();
-        Ok((!differences.is_empty()).then_some(Finding {
-            step,
-            wait,
-            is_of_step: true,
-            differences,
-            remains,
-        }))
+impl Finding {
+    fn has(&self, deviation: Deviation) -> bool {
+        self.differences.iter().any(|difference| difference.deviation == deviation)
     }
 }
 

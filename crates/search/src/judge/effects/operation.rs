@@ -251,7 +251,7 @@ impl Operation {
 
 /// Whether an attempt has got the status that its step gets without the fault. In an unknown
 /// protocol, any reply may be an error.
-fn has_succeeded(attempt: &Step<'_>, usual: &[Step<'_>]) -> bool {
+pub(super) fn has_succeeded(attempt: &Step<'_>, usual: &[Step<'_>]) -> bool {
     let status = attempt.exchange.status();
     matches!(status, Some(Status::Http(_) | Status::Success))
         && usual.iter().any(|step| step.name == attempt.name && step.exchange.status() == status)

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
-use glomers_data::records::parts;
+use glomers_data::patterns::parts;
 use glomers_data::{Write, WriteOutcome};
 use glomers_protocol::NodeId;
 use glomers_run::account::Account;

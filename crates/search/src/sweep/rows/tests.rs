@@ -57,7 +57,7 @@ fn a_seed_whose_data_is_right_does_not_join_an_effect() {
         seeds([vec![half_done("pay", "got 90", &["credit"])], vec![failure("pay", "got 90")]]);
     assert_eq!(grouped(&results), [[0, 1]]);
 
-    let data = Some(DataCheck { is_compared: true, ..DataCheck::default() });
+    let data = Some(DataCheck { is_read: true, ..DataCheck::default() });
     let trial = Some(TrialResult { data, ..TrialResult::default() });
     results[1].service = Some(ServiceResult { trial, ..ServiceResult::default() });
     assert_eq!(Vec::from_iter(CaseRow::of(&results).into_iter().map(|row| row.seeds)), [[0], [1]]);

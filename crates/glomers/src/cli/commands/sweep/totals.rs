@@ -27,8 +27,8 @@ pub(super) fn verdict(report: &Report, findings: &Findings) -> Option<String> {
     let mut line = format!("{} {found}{verb} {tried} of {planned}", headline(tally.validity()));
 
     // Without a finding, this number says how much the verdict is worth.
-    if let Some(compared) = coverage.compared().filter(|_| found.is_empty()) {
-        line += &format!("; data compared after {} of {tried}", grouped(compared as u64));
+    if let Some(comparisons) = coverage.describe_comparisons(&tried).filter(|_| found.is_empty()) {
+        line += &format!("; {comparisons}");
     }
     Some(line)
 }

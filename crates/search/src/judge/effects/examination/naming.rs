@@ -35,22 +35,28 @@ impl Examination<'_, '_> {
         let tables = differences.iter().chain(&remains).map(|it| it.table.clone()).collect();
         let commits = Commits::new(&runs, self.stores, tables, self.parts);
 
-        let request = &first.exchange.request;
-        let own_name = if is_own { self.encounter.name() } else { &first.name };
-        let operation = match (commits.first(), own_name.split_once(':')) {
+        let own_name = self.name_of(step);
+        let operation = match commits.first() {
             // Requests over TLS are told apart by what they write.
-            (Some(commit), _) if name::is_opaque(own_name) && !name::is_opaque(commit) => {
+            Some(commit) if name::is_opaque(&own_name) && !name::is_opaque(commit) => {
                 format!("the request with {commit}")
             }
-            // Each case chooses keys of its own.
-            (_, Some((start, _)))
-                if self.stores.contains(&request.dest) && !name::is_route(start) =>
-            {
-                format!("{start}:*")
-            }
-            _ => own_name.to_owned(),
+            _ => own_name,
         };
         let remains = remains.iter().map(Difference::name).collect();
         Ok(Effect::new(operation, is_acknowledged, commits.writes(), differences, remains))
+    }
+
+    /// What reports call the step with this index.
+    pub(super) fn name_of(&self, step: usize) -> String {
+        let first = &self.encounter.usual.all[step];
+        let is_own = step == self.encounter.operation.usual.start;
+        let name = if is_own { self.encounter.name() } else { &first.name };
+        let is_to_store = self.stores.contains(&first.exchange.request.dest);
+        match name.split_once(':') {
+            // Each case chooses keys of its own.
+            Some((start, _)) if is_to_store && !name::is_route(start) => format!("{start}:*"),
+            _ => name.to_owned(),
+        }
     }
 }

@@ -38,9 +38,13 @@ impl<'a> Examination<'a, '_> {
     }
 
     pub(super) fn wait_until(&self, repair_time: Duration) -> Wait {
+        Wait::at_least_until(self.calm_since() + repair_time)
+    }
+
+    /// When the faults have ended, and the test is held in both runs.
+    pub(super) fn calm_since(&self) -> Duration {
         let ends = self.run.faults.iter().map(|fault| fault.period().end);
-        let held_at = self.faulted_cut().at.max(self.cut_after().at);
-        Wait::at_least_until(ends.fold(held_at, Duration::max) + repair_time)
+        ends.fold(self.faulted_cut().at.max(self.cut_after().at), Duration::max)
     }
 
     pub(super) fn faulted_cut(&self) -> Cut<'a> {
@@ -87,15 +91,20 @@ impl<'a> Examination<'a, '_> {
         if !replay.hits().any(|fault| fault.end >= start) {
             return Err(Gap::NotRepeated.into());
         }
-        let mut data = readings::data(&replay).ok_or(Gap::StateFailed)?;
+        let data = readings::data(&replay).ok_or(Gap::StateFailed)?;
         if data.stores.len() < self.stores.len() {
             self.check.gaps.insert(Gap::StateFailed);
         }
+        let data = self.without_forgetful_stores(data);
+        if data.stores.is_empty() { Err(Gap::Forgetful.into()) } else { Ok(data) }
+    }
+
+    pub(super) fn without_forgetful_stores(&mut self, mut data: Data) -> Data {
         for store in forgetful_stores(self.run, self.usual_run) {
             data.stores.remove(&store);
             self.check.gaps.insert(Gap::Forgetful);
         }
-        if data.stores.is_empty() { Err(Gap::Forgetful.into()) } else { Ok(data) }
+        data
     }
 }
 

@@ -1,12 +1,13 @@
 //! The further runs without the fault, which show what is noise.
 
+use glomers_data::Gap;
 use glomers_data::noise::Noise;
 use glomers_data::reading::Data;
 use glomers_plan::Plan;
 use glomers_plan::cluster_file::TEST;
 use glomers_workloads::test_program::execution;
 
-use super::Examination;
+use super::{Examination, Readings};
 use crate::judge::baselines::{varied, with_varied_servers};
 use crate::judge::effects::Stop;
 use crate::judge::effects::encounter::Encounter;
@@ -14,26 +15,36 @@ use crate::judge::effects::operation::Steps;
 use crate::judge::effects::readings::{self, Cut, Wait};
 
 impl Examination<'_, '_> {
-    pub(super) fn learn_from_seed(
+    /// Learns the times, and then the random values, for as long as the data is not right.
+    pub(super) fn is_right_under_other_seeds(
         &mut self,
+        readings: &Readings,
         noise: &mut Noise,
-        after: &Data,
-        wait: Wait,
-    ) -> Result<(), Stop> {
+    ) -> Result<bool, Stop> {
+        if self.is_right(readings, noise) {
+            return Ok(true);
+        }
+        let Readings { wait, after, .. } = readings;
         let execution = self.encounter.case.execution.index;
-        let Some(other) = self.read_variant(&varied(self.usual_plan), execution, None, wait)?
+        let Some(other) = self.read_variant(&varied(self.usual_plan), execution, None, *wait)?
         else {
-            return Ok(());
+            self.check.gaps.insert(Gap::NoVariant);
+            return Ok(false);
         };
-        let of_servers = with_varied_servers(self.usual_plan);
+        noise.learn_from_clock(after, &other);
+        if self.is_right(readings, noise) {
+            return Ok(true);
+        }
+
         noise.learn_from_seed(after, &other);
+        let of_servers = with_varied_servers(self.usual_plan);
         if noise.has_generated_fields()
             && self.has_usual_input()
-            && let Some(other) = self.read_variant(&of_servers, execution, None, wait)?
+            && let Some(other) = self.read_variant(&of_servers, execution, None, *wait)?
         {
             noise.learn_from_servers(after, &other);
         }
-        Ok(())
+        Ok(self.is_right(readings, noise))
     }
 
     /// Whether the servers have got the same input from the test's host with and without the fault.
@@ -46,26 +57,32 @@ impl Examination<'_, '_> {
     pub(super) fn learn_from_repetition(
         &mut self,
         noise: &mut Noise,
-        step: usize,
-        first: [&Data; 2],
-        wait: Wait,
+        readings: &Readings,
     ) -> Result<(), Stop> {
-        if let Some(before) = self.read_repetition(Some(step), wait)?
-            && let Some(after) = self.read_repetition(None, wait)?
+        if let Some(before) = self.read_repetition(Some(readings.step), readings.wait)?
+            && let Some(after) = self.read_repetition(None, readings.wait)?
         {
-            noise.learn_from_repetition(first, [&before, &after]);
+            noise.learn_from_repetition([&readings.before, &readings.after], [&before, &after]);
         }
         Ok(())
     }
 
-    /// `before` is the data that a service leaves if the test is held before this step.
-    pub(super) fn learn_from_pending_work(
+    /// Learns the work that is pending when the step begins, and the times in the records that the
+    /// step removes.
+    pub(super) fn learn_from_start(
         &mut self,
         noise: &mut Noise,
-        step: usize,
-        before: &Data,
-        wait: Wait,
+        readings: &Readings,
     ) -> Result<(), Stop> {
+        let &Readings { step, wait, ref before, ref after, .. } = readings;
+        let execution = self.encounter.case.execution.index;
+        if !before.tables_with_more_than(after, &noise.random_words).is_empty()
+            && let Some(other) =
+                self.read_variant(&varied(self.usual_plan), execution, Some(step), wait)?
+        {
+            noise.learn_from_clock(before, &other);
+        }
+
         let at_start = readings::data(&*self.replay(self.cut_before(step), Wait::None)?);
         noise.learn_from_pending_work(at_start.as_ref(), before);
 
