@@ -144,7 +144,7 @@ impl Noise {
         let [own, other] =
             [first, second].map(|[before, after]| after.since(before, &self.random_words));
         let delay = signed(first[1].clock.elapsed.max(second[1].clock.elapsed));
-        let numberings = self.numberings(first[0], second[0]);
+        let numberings = self.numberings(first, second[0]);
         for (table, own) in own {
             let Some(other) =
                 other.get(&table).filter(|it| it.old.is_empty() == own.old.is_empty())
@@ -178,16 +178,18 @@ impl Noise {
         }
     }
 
-    /// For each field that never repeats a value, its values in one reading, and the further ones
-    /// in a later reading.
-    fn numberings(&self, earlier: &Data, later: &Data) -> Vec<[BTreeSet<String>; 2]> {
+    /// For each field that never repeats a value: the values that it has both before and after an
+    /// operation, and the further ones in a later reading. A scheduled job takes the operation's
+    /// numbers if that is left out.
+    fn numberings(&self, first: [&Data; 2], later: &Data) -> Vec<[BTreeSet<String>; 2]> {
         let mut all = Vec::new();
-        for ((_, table), Sides { new, .. }) in later.since(earlier, &self.random_words) {
+        for ((_, table), Sides { new, .. }) in later.since(first[0], &self.random_words) {
             let fields = BTreeSet::from_iter(new.iter().flat_map(|record| record.fields.keys()));
-            let old = earlier.records_of(&table, &self.random_words);
+            let [before, after] = first.map(|data| data.records_of(&table, &self.random_words));
             for field in fields {
-                let values = [&old, &new].map(|records| values_of(records, field));
-                if values[0].is_disjoint(&values[1]) {
+                let [before, after, new] = [&before, &after, &new].map(|it| values_of(it, field));
+                if before.is_disjoint(&new) {
+                    let values = [&before & &after, new];
                     all.push(values.map(|it| it.into_iter().map(str::to_owned).collect()));
                 }
             }

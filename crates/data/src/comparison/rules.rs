@@ -45,7 +45,7 @@ pub(super) struct Rules<'a> {
     pub(super) table: &'a str,
     pub(super) change: &'a Change,
     pub(super) idle: Option<&'a IdleTable>,
-    /// The kinds of the operation's own records, if an idle service adds others here.
+    /// The kinds of records that the operation adds or removes, if an idle service adds others here.
     own_records: BTreeSet<StableFields>,
 }
 
@@ -57,7 +57,7 @@ impl<'a> Rules<'a> {
         let idle = context.noise.idling.table(table);
         let mut rules = Self { context, table, change, idle, own_records: BTreeSet::new() };
         if let Some(idle) = idle.filter(|idle| !idle.added.is_empty()) {
-            let own = change.written().chain(&change.removed).chain(change.later.keys());
+            let own = change.added.iter().chain(&change.removed);
             let own = BTreeSet::from_iter(own.map(|record| rules.kind_of(record)));
             let others = idle.added.iter().map(|record| rules.kind_of(record)).collect();
             rules.own_records = &own - &others;

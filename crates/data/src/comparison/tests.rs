@@ -438,6 +438,16 @@ fn a_scheduled_job_hides_no_record_of_the_operation() {
 }
 
 #[test]
+fn a_scheduled_job_may_share_the_sequence_of_the_operation() {
+    let reference = ["fee 1; fee 2", "order 1; fee 2; fee 3"];
+    let second = ["order 1; fee 2; fee 3", "order 1; order 2; fee 3; fee 4"];
+    let ([before, after], [earlier, last]) = (reference.map(data), second.map(data));
+    let mut noise = idling(reference[1], "order 1; fee 2; fee 3; fee 4; fee 5");
+    noise.learn_from_repetition([&before, &after], [&earlier, &last]);
+    assert_rows(&noise, &[(reference, "order 2; fee 3; fee 4", "")]);
+}
+
+#[test]
 fn idling_excuses_only_as_many_records_as_it_adds() {
     let ticks = |count| vec!["event tick"; count].join("; ");
     let (usual, noise) = (ticks(2), idling(&ticks(2), &ticks(5)));
