@@ -63,8 +63,11 @@ fn an_interrupted_fork_leaves_no_child_behind() {
         let is_done = AtomicBool::new(false);
         thread::scope(|scope| {
             scope.spawn(|| {
+                // Each signal restarts a fork, so on a slow machine a fixed interval lets none finish.
+                let mut interval = Duration::from_micros(200);
                 while !is_done.load(Ordering::Relaxed) && kill(root, Signal::SIGSTOP).is_ok() {
-                    thread::sleep(Duration::from_micros(200));
+                    thread::sleep(interval);
+                    interval += Duration::from_nanos(200);
                 }
             });
             let result = process.step(0, b"", &mut Output::default());

@@ -1,10 +1,9 @@
-//! Builds the programs in `tests/programs`, each at most once per process.
+//! Builds the programs in `tests/programs`, and keeps them for later tests.
 
-use std::collections::BTreeMap;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
-use std::sync::{Arc, LazyLock, Mutex, OnceLock};
+use std::sync::LazyLock;
+use std::{env, fs, io};
 
 use glomers_lockstep::Program;
 use glomers_lockstep::fork_lock::spawn;
@@ -92,22 +91,30 @@ pub(crate) fn race(language: &str) -> Option<Program> {
     }
 }
 
-/// The output with this name, or `None` if the compiler failed. The first caller runs the
-/// compiler, and the others wait for it.
+/// The output with this name, or `None` if the compiler failed. `tests/run` gives each test a
+/// process of its own, and those share a directory.
 pub(crate) fn build_once(
     name: &str,
     compiler: &str,
     add_arguments: impl FnOnce(&mut Command, &Path),
 ) -> Option<PathBuf> {
-    static DIRECTORY: LazyLock<TempDir> = LazyLock::new(|| tempfile::tempdir().unwrap());
-    static BUILDS: Mutex<BTreeMap<String, Arc<OnceLock<bool>>>> = Mutex::new(BTreeMap::new());
-    let output = DIRECTORY.path().join(name);
-    let build = Arc::clone(BUILDS.lock().unwrap().entry(name.to_owned()).or_default());
-    let has_succeeded = build.get_or_init(|| {
+    static OWN: LazyLock<TempDir> = LazyLock::new(|| tempfile::tempdir().unwrap());
+    let directory =
+        env::var_os("GLOMERS_TEST_LOGS").map_or_else(|| OWN.path().into(), PathBuf::from);
+    let built = directory.join(format!("{name}.built"));
+    if !built.exists() {
+        let scratch = tempfile::tempdir_in(&directory).unwrap();
         let mut command = Command::new(compiler);
-        add_arguments(command.stdin(Stdio::null()), &output);
+        add_arguments(command.stdin(Stdio::null()), &scratch.path().join(name));
         let status = spawn(&mut command).and_then(|mut child| child.wait());
-        status.unwrap_or_else(|error| panic!("these tests need `{compiler}`: {error}")).success()
-    });
-    has_succeeded.then_some(output)
+        if !status
+            .unwrap_or_else(|error| panic!("these tests need `{compiler}`: {error}"))
+            .success()
+        {
+            return None;
+        }
+        // This fails if another test was faster, whose program may already be running.
+        let _ = fs::rename(scratch.path(), &built);
+    }
+    Some(built.join(name))
 }

@@ -112,12 +112,12 @@ fn a_sync_after_a_flush_commits_unless_a_transaction_block_is_open() {
         let mut wire = Wire::default();
         wire.send(STARTUP);
         wire.reply(&postgres(&[status]));
-        wire.ask(&postgres(&["P\0INSERT INTO a VALUES (1)\0", "DS\0", "H"]));
+        wire.ask(&postgres(&["P\0INSERT INTO orders VALUES (1)\0", "DS\0", "H"]));
         assert!(wire.ask(&postgres(&["S"])).content.is_preparation);
 
         let insert = wire.ask(&postgres(&["B\0\0", "E\0", "H"]));
         let [sync, again] = [(); 2].map(|()| wire.ask(&postgres(&["S"])));
-        assert_eq!(insert.name, "INSERT INTO a");
+        assert_eq!(insert.name, "INSERT INTO orders");
         assert_eq!((sync.name == "COMMIT", sync.content.is_preparation), (is_commit, !is_commit));
         assert!(again.content.is_preparation);
     }
