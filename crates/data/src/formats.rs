@@ -8,8 +8,8 @@ mod json;
 use std::collections::BTreeSet;
 
 use self::json::Json;
-use crate::patterns::pattern;
-use crate::records::{DATA, DATABASE, Record, TYPE};
+use crate::patterns::{DATA, pattern};
+use crate::records::{DATABASE, Record, TYPE};
 
 const VALUE: &str = "value";
 

@@ -15,12 +15,15 @@
 mod idle;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::time::Duration;
 
 use jiff::SignedDuration;
 
 pub(crate) use self::idle::IdleTable;
 use self::idle::Idling;
-use crate::patterns::parts;
+use crate::Difference;
+use crate::patterns::{parts, pattern_of_field};
 use crate::reading::{Data, Sides};
 use crate::records::{FieldMap, ORDER, Record};
 use crate::values::{Clock, TimeFormat, signed};
@@ -41,7 +44,7 @@ pub struct Noise {
     pub(crate) generated: FieldMap<Source>,
     /// The words that are too random to occur twice by chance, such as the parts of a UUID.
     pub(crate) tokens: BTreeSet<String>,
-    /// For each field that refers to earlier records by their numbers, the numbers of those records.
+    /// For each field that refers to earlier records by number, the numbers of those records.
     pub(crate) referents: FieldMap<BTreeSet<String>>,
     /// The fields that vary only with the test's input.
     inputs: FieldMap<()>,
@@ -52,6 +55,18 @@ pub struct Noise {
     pub(crate) start: Option<Data>,
     /// Whether a store could not be read then, so that any field may be pending.
     pub(crate) has_unknown_start: bool,
+    pub(crate) request: Option<Request>,
+}
+
+/// The time that the operation's request has taken, with the fault or without it. That limits the
+/// delay of whatever is written before its end.
+#[derive(Debug)]
+pub(crate) struct Request {
+    pub(crate) duration: Duration,
+    /// Since the start of the run.
+    pub(crate) end: Duration,
+    /// The times that are stored by then. `None` stands for all, until they are learned.
+    pub(crate) times: Option<BTreeSet<SignedDuration>>,
 }
 
 /// Where a generated value comes from.
@@ -62,6 +77,35 @@ pub(crate) enum Source {
 }
 
 impl Noise {
+    /// No noise yet, for a request that runs in this period since the start of the run.
+    pub fn of_request(period: Range<Duration>) -> Self {
+        let duration = period.end.saturating_sub(period.start);
+        Self {
+            request: Some(Request { duration, end: period.end, times: None }),
+            ..Self::default()
+        }
+    }
+
+    /// Whether a difference is in a field that stores times.
+    pub fn is_in_time(&self, difference: &Difference) -> bool {
+        let mut fields = self.times.of_table(&difference.table);
+        fields.any(|(field, _)| Some(pattern_of_field(field)) == difference.field)
+    }
+
+    /// Compares the data at the end of the request with and without the fault, if both can be read.
+    /// A time that is not there yet is a worker's, which may have any delay.
+    pub fn learn_from_end_of_request(&mut self, readings: Option<[&Data; 2]>) {
+        let tables = readings.map(|[actual, usual]| actual.since(usual, &self.random_words));
+        let sides = tables.iter().flat_map(BTreeMap::values);
+        let records = sides.flat_map(|sides| sides.new.iter().chain(&sides.old));
+        let times =
+            records.flat_map(|it| it.fields.keys().filter_map(|field| self.time(it, field)));
+        let times = times.collect();
+        if let Some(request) = &mut self.request {
+            request.times = Some(times);
+        }
+    }
+
     /// Compares the data at the same request of the test, under two seeds and two clocks. Learns
     /// only the names of the tables, and which fields are times.
     pub fn learn_from_clock(&mut self, own: &Data, later: &Data) {
@@ -295,7 +339,7 @@ fn moves_with_clock(
 ) -> bool {
     let shift = later.start() - own.start();
     let (leeway, earliest) = match format {
-        TimeFormat::Iso => (signed(own.elapsed), SignedDuration::MIN),
+        TimeFormat::Text => (signed(own.elapsed), SignedDuration::MIN),
         TimeFormat::Count(_) => {
             (MAX_JITTER + signed(own.elapsed.abs_diff(later.elapsed)), MIN_COUNTED_TIME)
         }

@@ -99,6 +99,8 @@ pub enum Variation {
     Time,
     Refresh,
     Generated,
+    /// It hides any wrong value, so a fault that it clears never counts as compared.
+    Opaque,
     Idle,
     Pending,
 }
@@ -144,7 +146,9 @@ impl DataCheck {
     }
 
     /// Records the rules that have cleared the fault, and what they hide of its operation.
-    pub fn clear(&mut self, ignored: BTreeSet<IgnoredData>, self_test: SelfTest) {
+    pub fn clear(&mut self, ignored: BTreeSet<IgnoredData>, mut self_test: SelfTest) {
+        let opaque = ignored.iter().filter(|it| it.variation == Variation::Opaque);
+        self_test.unseen.extend(opaque.cloned());
         if !ignored.is_disjoint(&self_test.unseen) {
             self.gaps.insert(Gap::Unseen);
         }
@@ -156,13 +160,16 @@ impl DataCheck {
 
     /// Whether a rule has cleared the fault, although the rules hide all changes of its operation.
     pub fn is_blind(&self) -> bool {
-        self.gaps.contains(&Gap::Unseen) && !self.self_test.sees_any
+        let has_all_stores =
+            ![Gap::Forgetful, Gap::StateFailed].iter().any(|it| self.gaps.contains(it));
+        let SelfTest { changes, sees_any, .. } = &self.self_test;
+        self.gaps.contains(&Gap::Unseen) && has_all_stores && !changes.is_empty() && !sees_any
     }
 }
 
 impl SelfTest {
     pub fn is_empty(&self) -> bool {
-        self.changes.is_empty()
+        self.changes.is_empty() && self.unseen.is_empty()
     }
 }
 
@@ -174,7 +181,7 @@ impl Gap {
             Self::ConstantState => ("the data", "`state` shows none of the test's writes"),
             Self::StateFailed => ("a database", "its `state` failed, or its host was down"),
             Self::Diverged => ("the data", "the run does not repeat"),
-            Self::NotRepeated => ("the data", "the fault does not occur if the test is held"),
+            Self::NotRepeated => ("the data", "the fault occurs only if the test goes on"),
             Self::NoReference => ("the data", "the run has several faults or executions at once"),
             Self::NoOperation => ("the data", "the test had sent no request yet, or never ended"),
             Self::Fixture => ("the data", "the fault met the test's own request to a database"),
@@ -208,6 +215,7 @@ impl Variation {
             Self::Time => "a time that only the delay has changed",
             Self::Refresh => "a time that is only refreshed",
             Self::Generated => "varies between runs without faults",
+            Self::Opaque => "varies without faults, but is neither a token nor a time",
             Self::Idle => "changes while the service is idle",
             Self::Pending => "the work of earlier requests changes it too",
         }

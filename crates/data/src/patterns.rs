@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use crate::data_name;
-use crate::records::DATA;
 
+/// It precedes each part of a field's path that is data.
+pub(crate) const DATA: char = '\0';
 /// A UUID or a hash has at least this many hexadecimal digits.
 const MIN_HEX_DIGITS: usize = 16;
 

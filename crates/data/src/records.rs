@@ -14,8 +14,6 @@ pub(crate) const DATABASE: &str = "(database)";
 pub(crate) const TYPE: &str = "(type)";
 /// What findings call the order of a list. No record has this field.
 pub(crate) const ORDER: &str = "(order)";
-/// It precedes each part of a field's path that is data.
-pub(crate) const DATA: char = '\0';
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Record {

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bigdecimal::{BigDecimal, ToPrimitive, Zero};
 use jiff::civil::DateTime;
+use jiff::fmt::rfc2822;
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 
@@ -23,8 +24,10 @@ pub struct Clock {
 /// How a field stores a time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum TimeFormat {
-    Iso,
-    /// A count of units, each of this many nanoseconds.
+    /// ISO 8601, or the format of HTTP and email.
+    Text,
+    /// A count of units, each of this many nanoseconds. In the ID of a stream's entry, a hyphen
+    /// and a further number follow.
     Count(i64),
 }
 
@@ -53,7 +56,7 @@ pub(crate) fn signed(duration: Duration) -> SignedDuration {
 
 impl TimeFormat {
     pub(crate) const ALL: [Self; 5] = [
-        Self::Iso,
+        Self::Text,
         Self::Count(1_000_000_000),
         Self::Count(1_000_000),
         Self::Count(1_000),
@@ -64,20 +67,24 @@ impl TimeFormat {
     pub(crate) fn read(self, value: &str) -> Option<SignedDuration> {
         let time = match self {
             Self::Count(unit) => {
-                let nanoseconds = (number(value)? * BigDecimal::from(unit)).with_scale(0);
+                let id = value.split_once('-').filter(|(_, rest)| rest.parse::<u64>().is_ok());
+                let count = number(id.map_or(value, |(count, _)| count))?;
+                let nanoseconds = (count * BigDecimal::from(unit)).with_scale(0);
                 Timestamp::from_nanosecond(nanoseconds.to_i64()?.into())
             }
-            Self::Iso if !value.contains(':') => return None,
-            Self::Iso => {
-                value.parse().or_else(|_| TimeZone::UTC.to_timestamp(value.parse::<DateTime>()?))
-            }
+            // A date alone does not move with a short delay.
+            Self::Text if !value.contains([':', 'T']) => return None,
+            Self::Text => value
+                .parse()
+                .or_else(|_| TimeZone::UTC.to_timestamp(value.parse::<DateTime>()?))
+                .or_else(|_| rfc2822::DateTimeParser::new().parse_timestamp(value)),
         };
         time.ok().map(Timestamp::as_duration)
     }
 
     pub(crate) fn write(self, time: SignedDuration) -> Option<String> {
         Some(match self {
-            Self::Iso => Timestamp::from_duration(time).ok()?.to_string(),
+            Self::Text => Timestamp::from_duration(time).ok()?.to_string(),
             Self::Count(unit) => {
                 let nanoseconds = i64::try_from(time.as_nanos()).ok()?;
                 (BigDecimal::from(nanoseconds) / BigDecimal::from(unit)).to_string()
@@ -133,6 +140,8 @@ mod tests {
             (iso, "2023-11-14T22:11:20.5+00:00", "2023-11-14 22:12:00", true),
             (iso, "2023-11-14 22:12:00.123456+00", "2020-01-01 00:00:00+00", true),
             (iso, "2020-01-01 00:00:00+00", "2023-11-14 22:12:00.123456+00", false),
+            (iso, "Tue, 14 Nov 2023 22:12:00 GMT", "20231114T221130Z", true),
+            (milliseconds, "1699999900000-0", "1699999990000-1", true),
             (seconds, "1700003600", "1700003610.5", true),
             (milliseconds, "1699999900000", "1699999990000", true),
             (seconds, "1700003600", "1700007200", false),

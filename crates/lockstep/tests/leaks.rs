@@ -63,7 +63,7 @@ fn an_interrupted_fork_leaves_no_child_behind() {
         let is_done = AtomicBool::new(false);
         thread::scope(|scope| {
             scope.spawn(|| {
-                // Each signal restarts a fork, so on a slow machine a fixed interval lets none finish.
+                // Each signal restarts a fork, which may take longer than a fixed interval.
                 let mut interval = Duration::from_micros(200);
                 while !is_done.load(Ordering::Relaxed) && kill(root, Signal::SIGSTOP).is_ok() {
                     thread::sleep(interval);

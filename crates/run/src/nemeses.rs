@@ -69,7 +69,6 @@ pub use self::operator::AIMED as AIMED_AT_COMMANDS;
 use self::operator::Operator;
 pub(crate) use self::requirements::check;
 pub use self::requirements::check_real_time;
-pub(crate) use self::rules::Label;
 use self::schedule::Schedule;
 use self::script::{Request, ScriptRun};
 use self::stall::Stalls;

@@ -7,11 +7,11 @@ use bigdecimal::BigDecimal;
 use jiff::SignedDuration;
 
 use super::change::Change;
-use crate::noise::{IdleTable, Noise, Source};
+use crate::noise::{IdleTable, Noise, Request, Source};
 use crate::patterns::parts;
 use crate::records::{FieldMap, Record};
 use crate::schema::Schema;
-use crate::values::{self, Clock, number};
+use crate::values::{self, Clock, number, signed};
 use crate::{Deviation, Variation};
 
 const SECOND: SignedDuration = SignedDuration::from_secs(1);
@@ -45,7 +45,7 @@ pub(super) struct Rules<'a> {
     pub(super) table: &'a str,
     pub(super) change: &'a Change,
     pub(super) idle: Option<&'a IdleTable>,
-    /// The kinds of records that the operation adds or removes, if an idle service adds others here.
+    /// The kinds of records that the operation adds or removes, if an idle service adds others.
     own_records: BTreeSet<StableFields>,
 }
 
@@ -106,7 +106,12 @@ impl<'a> Rules<'a> {
         } else if self.is_of_new_heartbeat(expected, field) {
             Some(Variation::Idle)
         } else {
-            self.is_renamed(actual, expected, field).then_some(Variation::Generated)
+            // See `another_value_without_a_token_is_not_called_compared`.
+            let has_token =
+                parts(expected.get(field)).any(|it| self.context.noise.tokens.contains(it));
+            let is_name = has_token || self.source(field) == Some(Source::Sequence);
+            let variation = if is_name { Variation::Generated } else { Variation::Opaque };
+            self.is_renamed(actual, expected, field).then_some(variation)
         }
     }
 
@@ -120,7 +125,7 @@ impl<'a> Rules<'a> {
         }
         let source = self.source(field);
         let is_repeated = match noise.time(actual, field).zip(noise.time(expected, field)) {
-            Some((time, usual)) => time > usual && source.is_none(),
+            Some((time, usual)) => self.is_extended_again(expected, field, time, usual),
             // The second number of a sequence is twice its first; see
             // `a_sequence_is_noise_and_a_counter_is_not`.
             None => source != Some(Source::Sequence) && values::is_multiple(value, usual, before),
@@ -173,16 +178,50 @@ impl<'a> Rules<'a> {
         expected: &Record,
         field: &str,
     ) -> Option<Variation> {
-        let Context { noise, clock, moment, .. } = self.context;
+        let Context { noise, moment, .. } = self.context;
         let (time, usual) = noise.time(actual, field).zip(noise.time(expected, field))?;
         let earlier = self.change.earlier.get(expected).filter(|_| *moment == Moment::After);
         if let Some(earlier) = earlier.filter(|it| it.get(field) == actual.get(field)) {
             return self.is_refresh(earlier, expected, field).then_some(Variation::Refresh);
         }
-        let step = earlier.and_then(|_| self.extension(expected, field));
-        let is_extended_again =
-            step.is_some_and(|it| values::is_repetition(1.0 + (time - usual).div_duration_f64(it)));
-        (clock.is_only_timing(time, usual) && !is_extended_again).then_some(Variation::Time)
+        if !self.is_delay(time, usual) {
+            return None;
+        }
+        let step = earlier.and_then(|it| noise.time(it, field)).map(|before| usual - before);
+        match step.filter(|step| *step > SECOND && is_further_step(time - usual, *step)) {
+            None => Some(Variation::Time),
+            // A delay may equal the step of a refresh by chance.
+            Some(_) => self.extension(expected, field).is_none().then_some(Variation::Refresh),
+        }
+    }
+
+    /// See `a_request_can_delay_a_time_only_for_as_long_as_it_runs`.
+    fn is_delay(&self, time: SignedDuration, usual: SignedDuration) -> bool {
+        let Context { noise, clock, .. } = self.context;
+        let is_of_request = |request: &&Request| {
+            let is_stored = |it| request.times.as_ref().is_none_or(|times| times.contains(&it));
+            let is_deadline = time.max(usual) > clock.start() + signed(request.end) + SECOND;
+            is_deadline && is_stored(time) && is_stored(usual)
+        };
+        match noise.request.as_ref().filter(is_of_request) {
+            Some(request) => (time - usual).abs() <= signed(request.duration) + SECOND,
+            None => clock.is_only_timing(time, usual),
+        }
+    }
+
+    /// Whether a deadline has made the operation's step again. Without an earlier deadline, that
+    /// step has begun at some time of the run.
+    fn is_extended_again(
+        &self,
+        expected: &Record,
+        field: &str,
+        time: SignedDuration,
+        usual: SignedDuration,
+    ) -> bool {
+        let (clock, surplus) = (self.context.clock, time - usual);
+        let elapsed = signed(clock.elapsed);
+        self.extension(expected, field).is_some_and(|step| is_further_step(surplus, step))
+            || surplus > elapsed && (surplus - (usual - clock.start())).abs() <= elapsed
     }
 
     /// Whether an update of a time may be missing. A service may ignore the error of a write that
@@ -191,7 +230,10 @@ impl<'a> Rules<'a> {
     fn is_refresh(&self, earlier: &Record, later: &Record, field: &str) -> bool {
         let noise = self.context.noise;
         let times = |field| noise.time(earlier, field).zip(noise.time(later, field));
-        let is_refreshed = |field| times(field).is_some() && self.extension(later, field).is_none();
+        let is_refreshed = |field| {
+            times(field).is_some_and(|(old, new)| old < new)
+                && self.extension(later, field).is_none()
+        };
         later.differing_fields(earlier).all(is_refreshed)
             || times(field).is_some_and(|(old, new)| new - old == SECOND && new.subsec_nanos() == 0)
     }
@@ -286,4 +328,9 @@ impl<'a> Rules<'a> {
             Moment::After => self.change.earlier.get(expected),
         }
     }
+}
+
+/// Whether a time has moved by its step once more, or several times more.
+fn is_further_step(surplus: SignedDuration, step: SignedDuration) -> bool {
+    values::is_repetition(1.0 + surplus.div_duration_f64(step))
 }

@@ -3,11 +3,11 @@
 
 use super::rules::Rules;
 use super::table::{self, Mismatch};
-use crate::SelfTest;
 use crate::noise::Source;
 use crate::reading::Sides;
 use crate::records::{ORDER, Record};
 use crate::values::{is_blank, number};
+use crate::{IgnoredData, SelfTest, Variation};
 
 pub(super) fn add(rules: &Rules<'_>, result: &mut SelfTest) {
     let change = rules.change;
@@ -25,6 +25,13 @@ pub(super) fn add(rules: &Rules<'_>, result: &mut SelfTest) {
         let doubled = fields.filter_map(|it| Some(with(record, it, &twice(rules, record, it)?)));
         let repeated = doubled.chain([surplus(record)]);
         test(rules, record.table.clone(), lacking(record), repeated, result);
+    }
+    // If a job's records have the same kind, the operation's own may be any of them; see
+    // `a_job_that_numbers_the_same_records_makes_them_unseen`.
+    if rules.idle.is_some_and(|idle| change.added.iter().any(|record| idle.adds(record))) {
+        result
+            .unseen
+            .insert(IgnoredData { name: rules.table.to_owned(), variation: Variation::Idle });
     }
     for record in &change.removed {
         test(rules, record.table.clone(), surplus(record), [], result);

@@ -118,10 +118,46 @@ fn a_time_may_be_late_but_not_extended_twice() {
             (extended, "until 1700000180", TWICE),
             (extended, "until 1700000060", "`until.2` is not updated"),
             (["until 1700000060.25", "until 1700000065.25"], "until 1700000070.25", TWICE),
+            (
+                ["until 1700003600", "until 1700000120"],
+                "until 1700003600",
+                "`until.2` is not updated",
+            ),
             (["until 1700000060", "until 1700000065"], "until 1700000070", ""),
             (["", "until 1700003600"], "until 1700007200", TWICE),
         ],
     );
+}
+
+#[test]
+fn a_request_can_delay_a_time_only_for_as_long_as_it_runs() {
+    const WRONG: &str = "`due.2` has another value";
+    let reference = ["", "due 1699999910"];
+    let mut noise = Noise::of_request(Duration::from_secs(2)..Duration::from_secs(5));
+    noise.learn_from_clock(&data(reference[1]), &shifted("due 1699999971"));
+    let early = "due 1699999880";
+    let rows = [("due 1699999913", ""), ("due 1699999930", WRONG), (early, WRONG)];
+    assert_rows(&noise, &rows.map(|(actual, expected)| (reference, actual, expected)));
+
+    noise.learn_from_end_of_request(Some([&data(early), &data(reference[1])]));
+    assert_rows(&noise, &[(reference, early, WRONG), (reference, "due 1699999930", "")]);
+}
+
+#[test]
+fn another_value_without_a_token_is_not_called_compared() {
+    for (usual, other, actual, is_compared) in [
+        ("k7f2q9xa", "b2c4d6f8", "u4i0o2e1", true),
+        ("01/15/2026-00:54", "01/15/2026-00:55", "01/08/2026-00:54", false),
+    ] {
+        let [usual, other, actual] = [usual, other, actual].map(|it| format!("trial {it}"));
+        let (noise, [before, after]) = (seeded(&usual, &other), ["", &usual].map(data));
+        let reference = Reference::new(&before, &after, &noise);
+        let Mismatch { differences, ignored } = reference.compare(&data(&actual), Moment::After);
+        let mut check = crate::DataCheck::default();
+        check.clear(ignored, reference.self_test(&after));
+        assert!(differences.is_empty() && !check.is_blind());
+        assert_eq!(check.gaps.is_empty(), is_compared, "{actual}");
+    }
 }
 
 #[test]
@@ -429,7 +465,7 @@ fn a_scheduled_job_hides_no_record_of_the_operation() {
                 ([fee, &after], fee, "no record in `ledger`, not 1"),
             ],
         );
-        assert_eq!(unseen([fee, &after], &noise), (Vec::new(), true));
+        assert_eq!(unseen([fee, &after], &noise).0.is_empty(), fees > 1);
     }
 
     // Nothing tells these records apart.
@@ -445,6 +481,13 @@ fn a_scheduled_job_may_share_the_sequence_of_the_operation() {
     let mut noise = idling(reference[1], "order 1; fee 2; fee 3; fee 4; fee 5");
     noise.learn_from_repetition([&before, &after], [&earlier, &last]);
     assert_rows(&noise, &[(reference, "order 2; fee 3; fee 4", "")]);
+}
+
+#[test]
+fn a_job_that_numbers_the_same_records_makes_them_unseen() {
+    let reference = ["ticket 1; ticket 2", "ticket 1; ticket 2; ticket 3"];
+    let noise = idling(reference[1], "ticket 1; ticket 2; ticket 3; ticket 4; ticket 5");
+    assert_eq!(unseen(reference, &noise), (vec![("ticket".to_owned(), Variation::Idle)], true));
 }
 
 #[test]
@@ -484,7 +527,7 @@ fn whatever_is_ignored_is_listed() {
     let reference = Reference::new(&before, &after, &noise);
     let ignored = reference.compare(&data("user c 1699999950"), Moment::After).ignored;
     let ignored = Vec::from_iter(ignored.iter().map(|it| (it.name.as_str(), it.variation)));
-    assert_eq!(ignored, [("user.2", Variation::Generated), ("user.3", Variation::Time)]);
+    assert_eq!(ignored, [("user.2", Variation::Opaque), ("user.3", Variation::Time)]);
 }
 
 #[test]

@@ -136,7 +136,8 @@ impl Suite {
         let results: Value = correct.expect_code(0).stdout.parse().expect("it is JSON");
         let cases = results["cases"].as_array().expect("it has cases");
         assert_eq!(cases.iter().filter(|it| it["interrupted"] == 1).count(), 2, "{results}");
-        assert_eq!(results["coverage"]["data-compared"], 2, "{results}");
+        // These suites call their database themselves.
+        assert_eq!(results["coverage"]["data-compared-in-part"], 2, "{results}");
         correct.expect_noted(&[case]);
         assert!(!correct.stderr.contains(SELECTION_PROBLEM), "{}", correct.stderr);
 

@@ -46,7 +46,7 @@ impl Rule for OneMessage {
 
 /// Affects no message. It puts a fault of clocks, threads, disks or connections into the journal,
 /// from which reports take the descriptions and times of faults.
-pub(crate) struct Label(pub(crate) String);
+pub(super) struct Label(pub(super) String);
 
 impl Rule for Label {
     fn name(&self) -> &'static str {

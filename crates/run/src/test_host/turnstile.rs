@@ -5,10 +5,9 @@ use std::cell::RefCell;
 use glomers_node::Time;
 use glomers_plan::Plan;
 use glomers_plan::test::Release;
-use glomers_world::{RuleId, Side, World};
+use glomers_world::{Rule, RuleId, Side, World};
 
 use super::contact::Contact;
-use crate::nemeses::Label;
 
 pub(super) struct Turnstile {
     release: Option<Release>,
@@ -19,6 +18,19 @@ pub(super) struct Turnstile {
     connections: Vec<u64>,
     /// The rules that end at these times.
     pending: Vec<(Time, RuleId)>,
+}
+
+/// It affects no message by itself, but a connection is held until it is removed.
+struct HeldRequest;
+
+impl Rule for HeldRequest {
+    fn name(&self) -> &'static str {
+        "hold"
+    }
+
+    fn description(&self) -> String {
+        "a request of the test is held".to_owned()
+    }
 }
 
 impl Turnstile {
@@ -40,7 +52,7 @@ impl Turnstile {
         for (_, number) in writes.into_iter().filter(|(at, _)| *at >= self.origin + *from) {
             let is_held = world.connection(number).is_some_and(|it| ports.contains(&it.port));
             if is_held && !self.connections.contains(&number) {
-                let rule = world.install_rule(Label("a request of the test is held".to_owned()));
+                let rule = world.install_rule(HeldRequest);
                 world.hold_connection(number, Side::Initiator, rule);
                 self.pending
                     .extend(times.get(&self.connections.len()).map(|at| (self.origin + *at, rule)));

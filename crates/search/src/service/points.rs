@@ -122,8 +122,8 @@ pub(crate) fn points(
         context.has_sleep = case.is_some_and(|case| case.traffic.has_slept);
 
         let roles = (role(hosts, &entry.src), role(hosts, &entry.dest));
-        // Each route has its own code for the error of a write, and for that of a read which may feed
-        // one. A commit need not cause a sync.
+        // Each route has its own code for the error of a write, and for that of a read which may
+        // feed one. A commit need not cause a sync.
         let is_write = writes.contains(&words) || is_commit(&words);
         let route = within
             .clone()

@@ -60,15 +60,20 @@ impl<'a> Comparisons<'a> {
         (!self.checks.is_empty()).then(|| self.count(&Share::All))
     }
 
+    /// After how many faults only a part of it was.
+    pub(super) fn partial(&self) -> usize {
+        self.count(&Share::Part)
+    }
+
     /// Whether any data was compared.
     pub(super) fn has_any(&self) -> bool {
         self.count(&Share::Nothing) < self.checks.len()
     }
 
-    /// `data compared after 12 of 14, and in part after 2`. `tried` is the text of that 14.
+    /// `data compared after 12 of 14, in part after 2`. `tried` is the text of that 14.
     pub(super) fn describe(&self, tried: &str) -> Option<String> {
         let complete = grouped(self.complete()? as u64);
-        Some(match self.count(&Share::Part) as u64 {
+        Some(match self.partial() as u64 {
             0 => format!("data compared after {complete} of {tried}"),
             part => {
                 format!(

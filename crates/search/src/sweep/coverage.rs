@@ -218,6 +218,7 @@ impl<'a> PlanCoverage<'a> {
             ("batches", Value::record(batches)),
             ("fallbacks", Value::Vector(Vec::new())),
             ("data-compared", self.comparisons.complete().map_or(Value::Nil, Value::from)),
+            ("data-compared-in-part", self.comparisons.partial().into()),
             ("self-test", self.comparisons.self_tests()),
             ("ignored-data", Value::Vector(self.ignored().iter().map(ignored).collect())),
             ("seeds-needed", self.size.seeds.into()),

@@ -92,7 +92,8 @@ proptest! {
             check.clear(ignored, self_test.clone());
 
             // See `a_heartbeat_is_no_change_of_the_operation`.
-            let is_varying = noise.times.contains(&table, field) || noise.generated.contains(&table, field);
+            let is_varying =
+                noise.times.contains(&table, field) || noise.generated.contains(&table, field);
             let is_heartbeat = is_varying && noise.idling.table(&table).is_some();
             prop_assert!(
                 !differences.is_empty() || !check.gaps.is_empty() || is_heartbeat,

@@ -100,8 +100,8 @@ fn check(project: &Project, scenario: &Scenario) -> Result<Pass, Violation> {
     Ok(Pass::RowsMatchAndHideNothing)
 }
 
-/// Sweeps the whole plan. As its user would, it accepts an access log that a row shows, and the time
-/// of a user that is all that a request writes. It then sweeps again.
+/// Sweeps the whole plan. As its user would, it accepts an access log that a row shows, and the
+/// time of a user that is all that a request writes. It then sweeps again.
 fn sweep(project: &Project, scenario: &Scenario) -> Result<Sweep, CommandError> {
     project.configure(&cluster_file(scenario));
     let sweep = project.sweep(None, scenario.sweep_options())?;

@@ -73,6 +73,7 @@ struct Readings {
 }
 
 /// Data that a correct service would not have.
+#[derive(Clone)]
 struct Finding {
     /// The index of the step to which it belongs.
     step: usize,
@@ -155,7 +156,7 @@ pub(super) fn examine(
 impl Examination<'_, '_> {
     fn anomaly(&mut self) -> Result<Option<Anomaly>, Stop> {
         let wait = self.wait(REPAIR_TIME)?;
-        let mut noise = Noise::default();
+        let mut noise = self.no_noise();
         let mut finding = match self.compare(wait, &mut noise)? {
             Some(early) => self.compare_later(early, &noise)?,
             None => None,

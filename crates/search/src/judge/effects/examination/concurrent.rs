@@ -10,7 +10,7 @@ use std::time::Duration;
 use glomers_data::comparison::{Moment, Reference};
 use glomers_data::noise::Noise;
 use glomers_data::reading::Data;
-use glomers_data::{Deviation, Gap};
+use glomers_data::{Deviation, Difference, Gap, WriteOutcome};
 use glomers_plan::test::Release;
 use glomers_run::account::Account;
 use glomers_run::requests::MIN_WAIT;
@@ -50,9 +50,22 @@ impl<'a> Examination<'a, '_> {
             Outcome::Wrong(finding) => Some(finding),
             Outcome::Unknown => {
                 self.check.gaps.insert(Gap::ConcurrentRequests);
-                Some(finding).filter(|it| it.has(Deviation::Repeated))
+                self.is_repetition(&finding)?.then_some(finding)
             }
         })
+    }
+
+    /// Whether a finding holds in any order of the requests. A number may be twice its usual value
+    /// only because two requests have swapped their positions.
+    fn is_repetition(&mut self, finding: &Finding) -> Result<bool, Stop> {
+        if !finding.has(Deviation::Repeated) {
+            return Ok(false);
+        }
+        let is_surplus =
+            |it: &Difference| it.deviation == Deviation::Repeated && it.counts.is_some();
+        let writes = self.effect(finding.clone())?.writes;
+        Ok(finding.differences.iter().any(is_surplus)
+            || writes.iter().any(|write| write.outcome == WriteOutcome::Repeated))
     }
 
     /// The indices of the concurrent requests that have succeeded, although others have failed.

@@ -114,7 +114,7 @@ impl Examination<'_, '_> {
             differences.retain(|it| (it.deviation, it.counts) == (Deviation::Repeated, None));
             differences
         };
-        let mut noise = Noise::default();
+        let mut noise = self.no_noise();
         if repeated(&noise).is_empty() || self.is_right_under_other_seeds(&readings, &mut noise)? {
             return Ok(None);
         }
@@ -152,8 +152,11 @@ impl Examination<'_, '_> {
             self.check.gaps.extend(is_lasting.then_some(Gap::ShortLife));
             return Ok(None);
         };
-        let mut noise = Noise::default();
+        let mut noise = self.no_noise();
         if self.is_right_under_other_seeds(&readings, &mut noise)? {
+            // This comparison may have needed no rule, and then has had no self-test.
+            self.check.self_test.sees_any |=
+                readings.reference(&noise).self_test(&readings.actual).sees_any;
             return Ok(None);
         }
         noise.learn_from_idling(&readings.after, &self.read(self.cut_after(), late)?);

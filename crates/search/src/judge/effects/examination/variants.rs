@@ -1,8 +1,8 @@
 //! The further runs without the fault, which show what is noise.
 
-use glomers_data::Gap;
 use glomers_data::noise::Noise;
 use glomers_data::reading::Data;
+use glomers_data::{Deviation, Difference, Gap};
 use glomers_plan::Plan;
 use glomers_plan::cluster_file::TEST;
 use glomers_workloads::test_program::execution;
@@ -15,6 +15,13 @@ use crate::judge::effects::operation::Steps;
 use crate::judge::effects::readings::{self, Cut, Wait};
 
 impl Examination<'_, '_> {
+    /// The noise before any run has shown some.
+    pub(super) fn no_noise(&self) -> Noise {
+        let start = self.encounter.request().at().min(self.encounter.start);
+        let end = self.faulted_cut().at.max(self.cut_after().at);
+        Noise::of_request(self.usual_run.ready + start..self.usual_run.ready + end)
+    }
+
     /// Learns the times, and then the random values, for as long as the data is not right.
     pub(super) fn is_right_under_other_seeds(
         &mut self,
@@ -32,6 +39,15 @@ impl Examination<'_, '_> {
             return Ok(false);
         };
         noise.learn_from_clock(after, &other);
+        let is_late = |it: &Difference| it.deviation != Deviation::Missing && noise.is_in_time(it);
+        if readings.differences(noise).iter().flatten().any(is_late)
+            && !self.is_right(readings, noise)
+        {
+            let replays =
+                [self.faulted_replay(Wait::None)?, self.replay(self.cut_after(), Wait::None)?];
+            let [actual, usual] = replays.map(|it| readings::data(&it));
+            noise.learn_from_end_of_request(actual.as_ref().zip(usual.as_ref()).map(Into::into));
+        }
         if self.is_right(readings, noise) {
             return Ok(true);
         }
