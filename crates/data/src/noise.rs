@@ -5,7 +5,7 @@
 //! | a time | It moves with the clock, in a run that begins later. |
 //! | a random value | It differs under another seed. |
 //! | a number from a sequence | A second execution writes another one, where both began alike. |
-//! | a heartbeat, a scheduled job | The service writes it while it [idles](idle). |
+//! | a heartbeat, a scheduled job | The service writes it while it idles. |
 //! | pending work | It is written after the operation begins, even without that operation. |
 //!
 //! A value that follows from the test's random input, such as a total, is compared exactly. It is
@@ -15,7 +15,7 @@
 mod idle;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use std::time::Duration;
 
 use jiff::SignedDuration;
@@ -26,7 +26,7 @@ use crate::Difference;
 use crate::patterns::{parts, pattern_of_field};
 use crate::reading::{Data, Sides};
 use crate::records::{FieldMap, ORDER, Record};
-use crate::values::{Clock, TimeFormat, signed};
+use crate::values::{Clock, SECOND, TimeFormat, signed};
 
 /// A shorter word may recur by chance.
 const MIN_TOKEN_CHARS: usize = 5;
@@ -44,6 +44,8 @@ pub struct Noise {
     pub(crate) generated: FieldMap<Source>,
     /// The words that are too random to occur twice by chance, such as the parts of a UUID.
     pub(crate) tokens: BTreeSet<String>,
+    /// The words that the data after the fault has under two seeds.
+    pub(crate) fixed_words: BTreeSet<String>,
     /// For each field that refers to earlier records by number, the numbers of those records.
     pub(crate) referents: FieldMap<BTreeSet<String>>,
     /// The fields that vary only with the test's input.
@@ -142,6 +144,12 @@ impl Noise {
         self.tokens = tokens.map(str::to_owned).collect();
     }
 
+    /// Compares the data after the fault under two seeds. What both have is no new token.
+    pub fn learn_from_fault(&mut self, actual: &Data, other: &Data) {
+        let [own, others] = [actual, other].map(|data| BTreeSet::from_iter(data.words()));
+        self.fixed_words = own.intersection(&others).map(|word| (*word).to_owned()).collect();
+    }
+
     /// Compares the data again, with another seed and clock only for the servers. What is equal
     /// now follows from the test's input, such as a total of random prices.
     pub fn learn_from_servers(&mut self, own: &Data, other: &Data) {
@@ -157,10 +165,14 @@ impl Noise {
     }
 
     fn fields_of_seed(&self, own: &Data, other: &Data) -> Vec<(String, String)> {
-        let delay = own.clock.elapsed + own.clock.now.abs_diff(other.clock.now);
+        // A time that has moved by another amount than the clock has a random part; see
+        // `a_time_may_have_jitter_or_be_rounded`.
+        let shift = other.clock.start() - own.clock.start();
+        let leeway = SECOND + signed(own.clock.elapsed.abs_diff(other.clock.elapsed));
+        let offsets = shift - leeway..=shift + leeway;
         let mut fields = Vec::new();
         for ((_, table), sides) in own.since(other, &self.random_words) {
-            let mut varying = self.varying_fields(&sides.new, &sides.old, signed(delay));
+            let mut varying = self.varying_fields(&sides.new, &sides.old, &offsets);
             if self.is_shuffled(&sides, &varying) {
                 varying.insert(ORDER.to_owned());
             }
@@ -188,6 +200,7 @@ impl Noise {
         let [own, other] =
             [first, second].map(|[before, after]| after.since(before, &self.random_words));
         let delay = signed(first[1].clock.elapsed.max(second[1].clock.elapsed));
+        let offsets = &(-delay..=delay);
         let numberings = self.numberings(first, second[0]);
         for (table, own) in own {
             let Some(other) =
@@ -196,8 +209,8 @@ impl Noise {
                 continue;
             };
             let (_, table) = table;
-            let before = self.varying_fields(&own.old, &other.old, delay);
-            for field in self.varying_fields(&own.new, &other.new, delay).difference(&before) {
+            let before = self.varying_fields(&own.old, &other.old, offsets);
+            for field in self.varying_fields(&own.new, &other.new, offsets).difference(&before) {
                 let [values, others] = [&own, other].map(|sides| values_of(&sides.new, field));
                 // The backlog of the first execution may leave another status in the second; see
                 // `the_late_progress_of_a_job_is_no_noise`.
@@ -292,12 +305,12 @@ impl Noise {
     }
 
     /// The fields that have other values in the second list of a table's records than in the first.
-    /// A time may differ by the `delay`.
+    /// A time may be later there by one of the `offsets`.
     fn varying_fields(
         &self,
         one: &[Record],
         other: &[Record],
-        delay: SignedDuration,
+        offsets: &RangeInclusive<SignedDuration>,
     ) -> BTreeSet<String> {
         let (Some(first), [_, ..]) = (one.first(), other) else { return BTreeSet::new() };
         let mut fields = unique_values(one, other);
@@ -305,7 +318,9 @@ impl Noise {
             let Some(format) = self.time_format(first, field) else { return !own.is_empty() };
             let others = values_of(other, field).into_iter().filter_map(|it| format.read(it));
             let others = BTreeSet::from_iter(others);
-            let is_near = |time| others.range(time - delay..=time + delay).next().is_some();
+            let is_near = |time| {
+                others.range(time + *offsets.start()..=time + *offsets.end()).next().is_some()
+            };
             !own.iter().all(|value| format.read(value).is_some_and(is_near))
         });
         fields.into_keys().map(str::to_owned).collect()

@@ -8,6 +8,7 @@ use jiff::fmt::rfc2822;
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 
+pub(crate) const SECOND: SignedDuration = SignedDuration::from_secs(1);
 /// A token such as `12e45678901` is also a number, which no arithmetic could expand.
 const MAX_SCALE: u64 = 400;
 const MAX_DIGITS: usize = 400;
@@ -46,7 +47,7 @@ impl Clock {
 
     /// Whether a time lies within the run. Its format may have cut off a fraction of a second.
     pub(crate) fn is_present(self, time: SignedDuration) -> bool {
-        (self.start() - SignedDuration::from_secs(1)..=signed(self.now)).contains(&time)
+        (self.start() - SECOND..=signed(self.now)).contains(&time)
     }
 }
 

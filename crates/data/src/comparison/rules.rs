@@ -11,10 +11,10 @@ use crate::noise::{IdleTable, Noise, Request, Source};
 use crate::patterns::parts;
 use crate::records::{FieldMap, Record};
 use crate::schema::Schema;
-use crate::values::{self, Clock, number, signed};
+use crate::values::{self, Clock, SECOND, number, signed};
 use crate::{Deviation, Variation};
 
-const SECOND: SignedDuration = SignedDuration::from_secs(1);
+const MINUTE: SignedDuration = SignedDuration::from_mins(1);
 /// A delay may happen to equal a shorter step, if times are in whole seconds.
 const MIN_EXTENSION: SignedDuration = SignedDuration::from_secs(30);
 
@@ -106,12 +106,22 @@ impl<'a> Rules<'a> {
         } else if self.is_of_new_heartbeat(expected, field) {
             Some(Variation::Idle)
         } else {
-            // See `another_value_without_a_token_is_not_called_compared`.
-            let has_token =
-                parts(expected.get(field)).any(|it| self.context.noise.tokens.contains(it));
-            let is_name = has_token || self.source(field) == Some(Source::Sequence);
-            let variation = if is_name { Variation::Generated } else { Variation::Opaque };
-            self.is_renamed(actual, expected, field).then_some(variation)
+            self.is_renamed(actual, expected, field)
+                .then(|| self.renaming(actual, expected, field))?
+        }
+    }
+
+    /// What another value of a generated field is. `None` if a constant has replaced a token; see
+    /// `a_constant_is_no_new_token` and `another_value_without_a_token_is_not_called_compared`.
+    fn renaming(&self, actual: &Record, expected: &Record, field: &str) -> Option<Variation> {
+        let Noise { tokens, fixed_words, .. } = self.context.noise;
+        if self.source(field) == Some(Source::Sequence) {
+            Some(Variation::Generated)
+        } else if parts(expected.get(field)).any(|word| tokens.contains(word)) {
+            let is_new = parts(actual.get(field)).any(|word| !fixed_words.contains(word));
+            is_new.then_some(Variation::Generated)
+        } else {
+            Some(Variation::Opaque)
         }
     }
 
@@ -203,8 +213,11 @@ impl<'a> Rules<'a> {
             let is_deadline = time.max(usual) > clock.start() + signed(request.end) + SECOND;
             is_deadline && is_stored(time) && is_stored(usual)
         };
+        // See `a_time_may_have_jitter_or_be_rounded`.
+        let is_rounded = [time, usual].iter().all(|it| it.as_nanos() % MINUTE.as_nanos() == 0);
+        let rounding = if is_rounded && time > usual { MINUTE } else { SECOND };
         match noise.request.as_ref().filter(is_of_request) {
-            Some(request) => (time - usual).abs() <= signed(request.duration) + SECOND,
+            Some(request) => (time - usual).abs() <= signed(request.duration) + rounding,
             None => clock.is_only_timing(time, usual),
         }
     }

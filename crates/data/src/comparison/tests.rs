@@ -144,6 +144,35 @@ fn a_request_can_delay_a_time_only_for_as_long_as_it_runs() {
 }
 
 #[test]
+fn a_time_may_have_jitter_or_be_rounded() {
+    for (usual, other, actual, is_noise) in [
+        (1_700_000_307, 1_700_000_371, 1_700_000_316, true),
+        (1_700_000_307, 1_700_000_368, 1_700_000_316, false),
+        (1_700_000_400, 1_700_000_460, 1_700_000_460, true),
+        (1_700_000_400, 1_700_000_460, 1_700_000_340, false),
+    ] {
+        let [usual, other, actual] = [usual, other, actual].map(|it| format!("until {it}"));
+        let mut noise = Noise::of_request(Duration::ZERO..Duration::from_secs(2));
+        noise.learn_from_clock(&data(&usual), &shifted(&other));
+        noise.learn_from_seed(&data(&usual), &shifted(&other));
+        let differences = compare(["", &usual], &noise, &actual, Moment::After);
+        assert_eq!(differences.is_empty(), is_noise, "{actual} for {usual} and {other}");
+    }
+}
+
+#[test]
+fn a_constant_is_no_new_token() {
+    for (actual, other, expected) in [
+        ("key u4i0o2e1", "key s9t8v7w6", ""),
+        ("key undefined", "key undefined", "`key.2` has another value"),
+    ] {
+        let mut noise = seeded("key k7f2q9xa", "key b2c4d6f8");
+        noise.learn_from_fault(&data(actual), &shifted(other));
+        assert_rows(&noise, &[(["", "key k7f2q9xa"], actual, expected)]);
+    }
+}
+
+#[test]
 fn another_value_without_a_token_is_not_called_compared() {
     for (usual, other, actual, is_compared) in [
         ("k7f2q9xa", "b2c4d6f8", "u4i0o2e1", true),

@@ -1,8 +1,9 @@
 //! The further runs without the fault, which show what is noise.
 
+use glomers_data::comparison::Moment;
 use glomers_data::noise::Noise;
 use glomers_data::reading::Data;
-use glomers_data::{Deviation, Difference, Gap};
+use glomers_data::{Deviation, Difference, Gap, Variation};
 use glomers_plan::Plan;
 use glomers_plan::cluster_file::TEST;
 use glomers_workloads::test_program::execution;
@@ -59,6 +60,14 @@ impl Examination<'_, '_> {
             && let Some(other) = self.read_variant(&of_servers, execution, None, *wait)?
         {
             noise.learn_from_servers(after, &other);
+        }
+
+        let ignored = readings.reference(noise).compare(&readings.actual, Moment::After).ignored;
+        if ignored.iter().any(|it| it.variation == Variation::Generated) {
+            let plan = Cut { plan: &varied(self.faulted_plan), ..self.faulted_cut() }.plan(*wait);
+            if let Some(other) = readings::data(&*self.runs.execute(plan)?) {
+                noise.learn_from_fault(&readings.actual, &other);
+            }
         }
         Ok(self.is_right(readings, noise))
     }
