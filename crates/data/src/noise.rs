@@ -165,7 +165,7 @@ impl Noise {
     }
 
     fn fields_of_seed(&self, own: &Data, other: &Data) -> Vec<(String, String)> {
-        // A time that has moved by another amount than the clock has a random part; see
+        // A time that has not moved exactly with the clock has a random part; see
         // `a_time_may_have_jitter_or_be_rounded`.
         let shift = other.clock.start() - own.clock.start();
         let leeway = SECOND + signed(own.clock.elapsed.abs_diff(other.clock.elapsed));
