@@ -99,7 +99,7 @@ pub enum Variation {
     Time,
     Refresh,
     Generated,
-    /// It hides any wrong value, so a fault that it clears never counts as compared.
+    /// A generated value that is neither a token nor a number from a sequence.
     Opaque,
     Idle,
     Pending,
@@ -135,7 +135,9 @@ impl fmt::Display for Difference {
             (None, Deviation::Repeated) => write!(formatter, "`{name}` has changed more than once"),
             (None, Deviation::Missing) => write!(formatter, "`{name}` is not updated"),
             (None, Deviation::Other) => write!(formatter, "`{name}` has another value"),
-            (None, Deviation::Unseen) => write!(formatter, "`{name}` also varies without faults"),
+            (None, Deviation::Unseen) => {
+                write!(formatter, "a change of `{name}` would not be noticed")
+            }
         }
     }
 }
@@ -147,8 +149,10 @@ impl DataCheck {
 
     /// Records the rules that have cleared the fault, and what they hide of its operation.
     pub fn clear(&mut self, ignored: BTreeSet<IgnoredData>, mut self_test: SelfTest) {
-        let opaque = ignored.iter().filter(|it| it.variation == Variation::Opaque);
-        self_test.unseen.extend(opaque.cloned());
+        // These rules excuse wrong data by themselves, whatever the self-test has tried.
+        let hides_damage =
+            |it: &&IgnoredData| matches!(it.variation, Variation::Opaque | Variation::Refresh);
+        self_test.unseen.extend(ignored.iter().filter(hides_damage).cloned());
         if !ignored.is_disjoint(&self_test.unseen) {
             self.gaps.insert(Gap::Unseen);
         }

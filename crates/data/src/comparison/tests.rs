@@ -161,6 +161,17 @@ fn a_time_may_have_jitter_or_be_rounded() {
 }
 
 #[test]
+fn a_short_extension_that_may_be_repeated_is_not_called_compared() {
+    let noise = seeded("lease b 1700000070", "lease b 1700000131");
+    let [before, after, actual] =
+        ["lease a 1700000060", "lease b 1700000070", "lease b 1700000080"].map(data);
+    let reference = Reference::new(&before, &after, &noise);
+    let mut check = crate::DataCheck::default();
+    check.clear(reference.compare(&actual, Moment::After).ignored, reference.self_test(&after));
+    assert_eq!(check.gaps, [crate::Gap::Unseen].into());
+}
+
+#[test]
 fn a_constant_is_no_new_token() {
     for (actual, other, expected) in [
         ("key u4i0o2e1", "key s9t8v7w6", ""),

@@ -15,7 +15,7 @@ const PROTOCOL_VERSION: u32 = 3 << 16;
 const FIRST_DATABASE: &str = "postgres";
 const OTHER_DATABASES: &str =
     "select datname from pg_database where not datistemplate and datname <> current_database()";
-
+/// Each of its rows has the description of a table, a line break, and the query for its rows.
 const TABLES: &str = include_str!("postgres/tables.sql");
 
 struct Connection(BufReader<TcpStream>);

@@ -56,13 +56,12 @@ pub(crate) fn trials(
         let find = |name: &NodeId| hosts.iter().find(|host| host.name == *name);
         let Some((src, dest)) = find(&point.src).zip(find(&point.dest)) else { continue };
         let actions = actions(survey, point, [src, dest], may_lose_power(dest));
-        let Context { repetition, after, is_routine, .. } = &point.context;
+        let Context { repetition, is_routine, .. } = &point.context;
         let count = if *repetition == 0 { RANKS.len() } else { FAULTS_OF_REPETITION };
 
         // In each further route that writes, a read is only lost once.
-        let is_read = point.kind != PointKind::Sync && !point.causes_sync && after.is_none();
         let read = (&point.src, &point.dest, &point.words, &point.after_kill_of, *repetition);
-        let is_known = is_read && !reads.insert(read);
+        let is_known = is_read(survey, point) && !reads.insert(read);
         let is_useful = |it: &Action| *it == Action::LoseRequest && *repetition == 0 && !is_routine;
 
         for (rank, (action, is_possible)) in RANKS.into_iter().zip(actions).take(count) {
@@ -195,6 +194,14 @@ impl<'a> Ranking<'a> {
             && point.after_kill_of.is_none()
             && self.writing_work.contains(&work_of(point))
     }
+}
+
+/// Whether a request writes in no route. A commit may write without a sync.
+fn is_read(survey: &Survey, point: &Point) -> bool {
+    let is_synced = |other: &Point| other.causes_sync && other.words == point.words;
+    point.kind != PointKind::Sync
+        && !is_commit(&point.words)
+        && !survey.points.iter().any(is_synced)
 }
 
 fn is_of_test(point: &Point) -> bool {

@@ -87,3 +87,13 @@ fn a_point_that_another_case_has_had_and_a_built_in_servers_power_failure_come_l
     assert_eq!([0, 1].map(|it| pass(it, Action::LoseReply, true)), [Pass::First, Pass::Last]);
     assert_eq!([false, true].map(|it| pass(0, Action::CutPower, it)), [Pass::Likely, Pass::Last]);
 }
+
+#[test]
+fn a_write_without_a_sync_keeps_all_its_faults_in_each_route() {
+    let unsynced =
+        |words| Point { causes_sync: false, ..write("api", "db", words, within("POST /b")) };
+    let points = vec![write("api", "db", "UPDATE stock", within("POST /a"))];
+    let survey = Survey { points, ..Survey::default() };
+    let requests = ["COMMIT", "UPDATE stock", "SELECT … FROM stock"].map(unsynced);
+    assert_eq!(requests.map(|point| is_read(&survey, &point)), [false, false, true]);
+}

@@ -1,4 +1,4 @@
-//! The further runs without the fault, which show what is noise.
+//! The further runs that show what is noise.
 
 use glomers_data::comparison::Moment;
 use glomers_data::noise::Noise;
