@@ -20,6 +20,35 @@ pub struct Effect {
     /// The names of the tables and fields that differ from the data before the operation.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub remains: Vec<String>,
+    #[serde(default, skip_serializing_if = "Site::is_unknown")]
+    pub site: Site,
+}
+
+/// Where a planned fault has met the code. The effects of one defect share some of this.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Site {
+    /// The name of the request.
+    pub request: Option<String>,
+    /// The two innermost functions of the project that have sent it.
+    pub functions: Vec<String>,
+    pub common_defect: Option<CommonDefect>,
+}
+
+/// A defect of direct calls that needs one decision, however many functions have it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum CommonDefect {
+    /// The call has stopped halfway, and has returned the error of its connection.
+    Interruption,
+    /// It has sent the same request again, which has only added records or counts.
+    Retry,
+}
+
+impl Site {
+    fn is_unknown(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 /// How much of an operation has taken effect.
@@ -80,7 +109,15 @@ impl Effect {
         } else {
             Extent::Other
         };
-        Self { operation, extent, is_acknowledged, writes, differences, remains }
+        Self {
+            operation,
+            extent,
+            is_acknowledged,
+            writes,
+            differences,
+            remains,
+            site: Site::default(),
+        }
     }
 
     /// An operation whose `changes` are all unseen.
@@ -94,6 +131,7 @@ impl Effect {
             writes: Vec::new(),
             differences: changes.map(difference).collect(),
             remains: Vec::new(),
+            site: Site::default(),
         }
     }
 
@@ -103,18 +141,25 @@ impl Effect {
         if self.differences.is_empty() {
             return Some(self.clone());
         }
-        let Self { operation, is_acknowledged, writes, mut differences, mut remains, .. } =
+        let Self { operation, is_acknowledged, writes, mut differences, mut remains, site, .. } =
             self.clone();
         differences.retain(|difference| !is_harmless(&difference.name()));
         remains.retain(|name| !is_harmless(name));
         let is_right = differences.is_empty() || remains.is_empty() && !is_acknowledged;
-        (!is_right).then(|| Self::new(operation, is_acknowledged, writes, differences, remains))
+        let rest = Self::new(operation, is_acknowledged, writes, differences, remains);
+        (!is_right).then_some(Self { site, ..rest })
     }
 
     /// Whether writes are missing although the test got its usual answer. A repetition is the same
     /// defect with any answer.
     pub fn breaks_promise(&self) -> bool {
         self.is_acknowledged && matches!(self.extent, Extent::None | Extent::Part)
+    }
+
+    /// Whether its differences say all about it. After any other, what the operation has written
+    /// matters too.
+    pub fn is_of_whole_operation(&self) -> bool {
+        self.extent == Extent::Twice || self.breaks_promise()
     }
 
     /// The names of the tables and fields that differ.

@@ -25,5 +25,5 @@ mod records;
 pub mod schema;
 pub mod values;
 
-pub use self::effect::{Effect, Extent, Write, WriteOutcome};
+pub use self::effect::{CommonDefect, Effect, Extent, Site, Write, WriteOutcome};
 pub use self::outcome::{DataCheck, Deviation, Difference, Gap, IgnoredData, SelfTest, Variation};

@@ -74,7 +74,8 @@ pub enum Gap {
     NotRepeated,
     NoReference,
     NoOperation,
-    Fixture,
+    #[serde(alias = "fixture")]
+    Unmarked,
     TestWentOn,
     OtherWork,
     Forgetful,
@@ -188,21 +189,21 @@ impl Gap {
             Self::NotRepeated => ("the data", "the fault occurs only if the test goes on"),
             Self::NoReference => ("the data", "the run has several faults or executions at once"),
             Self::NoOperation => ("the data", "the test had sent no request yet, or never ended"),
-            Self::Fixture => ("the data", "the fault met the test's own request to a database"),
+            Self::Unmarked => ("the data", "the test's process called the database without a mark"),
             Self::TestWentOn => {
                 ("the data", "the test got no reply from its own host, so it can't be held")
             }
             Self::OtherWork => ("the data", "the test sent other writes while it retried"),
             Self::Forgetful => ("a database", "it restarted, and is volatile or has no files"),
             Self::DirectCall => {
-                ("half-done work and wrong values", "the test calls the database itself")
+                ("all but repeated writes", "the test's process retried a request without a mark")
             }
             Self::ConcurrentRequests => (
                 "all but repeated writes",
                 "the test's concurrent requests can't be separated, or their order matters",
             ),
             Self::ShortWait => {
-                ("late work in the test's process", "the test stops waiting too soon")
+                ("late work", "a timeout of the test or a busy poller cut the wait short")
             }
             Self::ShortLife => ("short-lived records", "they are gone too soon for a comparison"),
             Self::NoVariant => ("wrong values", "a run with another seed does not get that far"),

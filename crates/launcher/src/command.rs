@@ -17,6 +17,9 @@ pub const LAUNCHER_COMMAND: &str = "__launch-servers";
 /// The name of a program that only the launcher has. It prints the data of the built-in PostgreSQL.
 pub const POSTGRES_STATE: &str = "__postgres-state";
 
+/// If a host's directory has this file, each process of Node.js there loads it first.
+pub const NODE_PRELOAD: &str = "glomers_preload.cjs";
+
 /// The task that runs under faults.
 pub const RUN: &str = "run";
 /// The task that runs one of its cases instead.
@@ -28,6 +31,9 @@ pub const STATE: &str = "data.state";
 
 /// The type of the message at which a launcher sends SIGTERM to its servers.
 pub const TERMINATE: &str = "terminate";
+
+/// The type of the message at which the timeouts of all running tasks expire.
+pub const EXPIRE: &str = "expire";
 
 /// The body of the message at which a launcher starts the command [`CASE`], which has
 /// [`{case.stdin}`](CasePlaceholder::Stdin). The next request for [`RUN`] names its case.

@@ -26,8 +26,8 @@ pub mod suite;
 
 pub use self::case_placeholder::CasePlaceholder;
 pub use self::command::{
-    CASE, CHECK, CaseRequest, LAUNCHER_COMMAND, POSTGRES_STATE, Prestart, RUN, STATE,
-    ServerCommand, TERMINATE, UNPRIVILEGED_ID,
+    CASE, CHECK, CaseRequest, EXPIRE, LAUNCHER_COMMAND, NODE_PRELOAD, POSTGRES_STATE, Prestart,
+    RUN, STATE, ServerCommand, TERMINATE, UNPRIVILEGED_ID,
 };
 pub use self::failure_stack::FailureStack;
 #[cfg(target_os = "linux")]

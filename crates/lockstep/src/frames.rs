@@ -6,6 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::net::ConnectionId;
 
+/// A runtime whose stacks can't be read announces them with a write to this descriptor, which no
+/// process has. The first line is the descriptor of the socket to which the thread writes next. Each
+/// further one is a frame: its line, its function and its file, with a tab between them.
+pub const STACK_DESCRIPTOR: i32 = i32::MAX;
+
 /// One call on a stack, as a program or its debug information names it. Lists of frames begin with
 /// the innermost one.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -33,4 +38,17 @@ pub fn keep_shared_callers(stack: &mut Vec<Frame>, other: &[Frame]) {
     let pairs = stack.iter().rev().zip(other.iter().rev());
     let shared = pairs.take_while(|(one, other)| one == other).count();
     stack.drain(..stack.len() - shared);
+}
+
+/// The socket and the frames in a write to [`STACK_DESCRIPTOR`].
+#[cfg(supervisor)]
+pub(crate) fn parse_announcement(text: &str) -> Option<(i32, Vec<Frame>)> {
+    let frame = |line: &str| {
+        let (line, rest) = line.split_once('\t')?;
+        let (function, file) = rest.split_once('\t')?;
+        let function = (!function.is_empty()).then(|| function.to_owned());
+        Some(Frame { file: file.to_owned(), line: line.parse().ok()?, function })
+    };
+    let mut lines = text.lines();
+    Some((lines.next()?.parse().ok()?, lines.map_while(frame).collect()))
 }

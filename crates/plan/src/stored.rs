@@ -153,7 +153,7 @@ mod tests {
                 is_fragile: true,
                 is_unplanned: true,
                 expected: [3, 7].into(),
-                crashes: 0,
+                ..Habits::default()
             },
             ..TestPlan::default()
         };

@@ -8,6 +8,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::is_default;
 
+/// The variable that lists the [rollbacks](TestPlan::rollbacks), one per line. A test that has it
+/// commits in all other cases.
+pub const ROLLBACKS: &str = "GLOMERS_ROLLBACKS";
+/// In that list, it stands for all cases.
+pub const ALL_CASES: &str = "*";
+
 /// How one run executes the test, and how it takes a failure. The default is a single run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -31,9 +37,27 @@ pub struct TestPlan {
     pub overlap: Option<Duration>,
     #[serde(skip_serializing_if = "is_default")]
     pub habits: Habits,
+    /// `Some` if the run has one planned fault, at a request or its sync.
+    #[serde(skip_serializing_if = "is_default")]
+    pub aim: Option<Aim>,
+    /// The cases that keep rolling back their transactions, each with how it fails if they commit.
+    #[serde(skip_serializing_if = "is_default")]
+    pub rollbacks: BTreeMap<String, String>,
     /// Only control runs have one. They are never stored, and neither is this.
     #[serde(skip)]
     pub intervention: Intervention,
+}
+
+/// What the probe knows about the request at which a fault is aimed.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Aim {
+    /// Its name. That of a commit has the writes of its transaction.
+    pub request: String,
+    /// The two innermost functions of the project that send it, as far as they are known.
+    pub functions: Vec<String>,
+    /// Whether it belongs to no operation of the test.
+    pub is_background: bool,
 }
 
 /// Which cases an execution runs.
@@ -77,6 +101,9 @@ pub struct Habits {
     /// How many of its processes crash in an execution without faults, as death tests do.
     #[serde(skip_serializing_if = "is_default")]
     pub crashes: u64,
+    /// How many requests all hosts send in a run without faults.
+    #[serde(skip_serializing_if = "is_default")]
+    pub requests: u64,
 }
 
 /// What a control run does to the test. Times count from the first operation.
@@ -89,6 +116,11 @@ pub struct Intervention {
     pub timeout: Option<Duration>,
     /// When the key `state` reads the data of each store. The last reading ends the run.
     pub readings: BTreeSet<Duration>,
+    /// Once the hosts have sent this many requests since this time, the data is read at once, and
+    /// the run ends.
+    pub max_requests: Option<(u64, Duration)>,
+    /// Whether each request gets the code that has sent it.
+    pub reads_stacks: bool,
     /// This number changes the seeds of the programs, but not those of the network and the faults.
     pub reseeding: u32,
     /// Whether that number leaves the test's own seed alone.
@@ -130,8 +162,10 @@ pub struct Release {
 
 impl TestPlan {
     /// That of a probe's run, which executes its operations and does nothing else.
-    pub fn observing(habits: Habits) -> Self {
-        Self { is_lenient: true, ending: Ending::Nothing, habits, ..Self::default() }
+    #[must_use]
+    pub fn observing(&self, habits: Habits) -> Self {
+        let rollbacks = self.rollbacks.clone();
+        Self { is_lenient: true, ending: Ending::Nothing, habits, rollbacks, ..Self::default() }
     }
 
     /// Ends the run with its last operation or fault.
@@ -159,6 +193,7 @@ impl Habits {
         self.is_unplanned |= other.is_unplanned;
         self.expected.extend(&other.expected);
         self.crashes = self.crashes.max(other.crashes);
+        self.requests = self.requests.max(other.requests);
     }
 }
 

@@ -67,6 +67,9 @@ pub struct Account {
     pub exchanges: Vec<Exchange>,
     #[serde(skip)]
     pub snapshots: Vec<Snapshot>,
+    /// When too many requests have ended the wait for those.
+    #[serde(skip)]
+    pub wait_cut_short_at: Option<Duration>,
     #[serde(skip)]
     pub test: TestRecord,
     /// What became of each episode that has begun.

@@ -147,7 +147,7 @@ impl Obstacles {
 
 impl State {
     fn read(&mut self, payload: &Payload<'_>, secrets: &Secrets) {
-        let Payload { time, src, dest, connection: Some((_, Side::Acceptor)), data } = *payload
+        let Payload { time, src, dest, connection: Some((_, Side::Acceptor)), data, .. } = *payload
         else {
             return;
         };

@@ -6,10 +6,12 @@
 //! first words of a write.
 
 pub mod bypass;
+mod calls;
 mod log;
 mod retries;
 #[cfg(any(test, feature = "samples"))]
 pub mod samples;
+pub mod sources;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -25,6 +27,7 @@ use serde::{Deserialize, Serialize};
 pub(super) use self::log::RequestLog;
 pub use self::log::{Exchange, Reply};
 pub use self::retries::{RETRY_WINDOW, Retries};
+use self::sources::{SendingCode, Sources};
 
 const SHAPE_BYTES: usize = 512;
 const SHAPE_WORDS: usize = 4;
@@ -61,6 +64,7 @@ pub struct Entry {
     /// It ends before any credential, so reports may have it.
     pub name: String,
     pub content: Content,
+    pub code: SendingCode,
     /// Which request of its connection it is or answers, if that connection is framed.
     id: Option<RequestId>,
     first_words: FirstWords,
@@ -154,6 +158,8 @@ pub(crate) fn watch(world: &mut World, decoder: &Decoder, mut see: impl FnMut(&E
 pub struct Tracker {
     decoder: Decoder,
     secrets: Secrets,
+    /// `Some` if the stacks of the senders are read.
+    sources: Option<Sources>,
     /// The last entry of each connection.
     latest: BTreeMap<u64, Entry>,
     /// The framed requests whose replies have not begun, by their connection and their id.
@@ -234,6 +240,7 @@ impl Tracker {
             connection,
             name,
             content,
+            code: self.sources.as_ref().map(|it| it.code_of(payload.stack)).unwrap_or_default(),
             id,
             first_words: FirstWords::of(&data, last, &self.secrets),
         };

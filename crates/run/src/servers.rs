@@ -35,6 +35,7 @@ use glomers_plan::cluster_file::image::Image;
 use glomers_plan::cluster_file::template::Scope;
 use glomers_plan::cluster_file::varied::{Assignment, Values, VariedSetting};
 use glomers_plan::document::Mistake;
+use glomers_plan::test::ROLLBACKS;
 use glomers_protocol::NodeId;
 use glomers_world::cache::InitialFiles;
 use glomers_world::folders::Folders;
@@ -86,6 +87,8 @@ pub(crate) struct Servers {
     masked: Secrets,
     /// Whether all roles have become ready. Later starts are not awaited.
     pub(crate) are_ready: bool,
+    /// The cases of the test that keep rolling back their transactions.
+    pub(crate) rollbacks: Vec<String>,
 }
 
 impl Servers {
@@ -194,6 +197,7 @@ impl Servers {
             logs,
             masked: Secrets::default(),
             are_ready: false,
+            rollbacks: Vec::new(),
         })
     }
 
@@ -214,6 +218,8 @@ impl Servers {
             if command.timeout.is_some() {
                 command.secrets.clone_from(&self.masked);
             }
+            let variable = command.variables.iter_mut().find(|(name, _)| name == ROLLBACKS);
+            variable.into_iter().for_each(|(_, list)| *list += &self.rollbacks.join("\n"));
         }
         let is_unprivileged = commands.iter().any(|command| command.is_unprivileged);
         let files = (!launcher.directory.exists()).then(|| self.files(index, is_unprivileged));

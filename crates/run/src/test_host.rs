@@ -4,7 +4,7 @@
 //! - `contact`: what happens to the test's requests; `traffic`: to those of one case;
 //! - `cases`: the runner's report, joined with that traffic; `spans`: the order of its cases;
 //! - `restraint`, `turnstile` and `hold`: what experiments do to the test;
-//! - `digest`: whether they repeat a run.
+//! - `digest`: whether they repeat a run; `watchdog`: ends a wait beside a busy poller.
 
 mod assertion;
 mod cases;
@@ -18,6 +18,7 @@ pub mod samples;
 mod spans;
 mod traffic;
 mod turnstile;
+mod watchdog;
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
@@ -44,6 +45,7 @@ use self::restraint::Restraint;
 use self::traffic::ExecutionTraffic;
 pub use self::traffic::TEARDOWN;
 use self::turnstile::Turnstile;
+use self::watchdog::Watchdog;
 use crate::obstacles::Obstacles;
 
 pub(crate) struct TestHost {
@@ -51,6 +53,7 @@ pub(crate) struct TestHost {
     digest: Rc<RefCell<TrafficDigest>>,
     restraint: Restraint,
     turnstile: Turnstile,
+    watchdog: Watchdog,
     /// How many processes of its host had crashed when an execution last began or ended.
     crashes: u64,
     holds: Holds,
@@ -91,6 +94,7 @@ impl TestHost {
             digest: TrafficDigest::watch(world),
             restraint: Restraint::new(plan, world.now()),
             turnstile: Turnstile::new(plan, world.now()),
+            watchdog: Watchdog::new(&plan.test_rules, world),
             crashes: 0,
             holds: Holds::new(plan, world.now()),
             reports: Rc::default(),
@@ -134,6 +138,9 @@ impl TestHost {
         self.restraint.act(world, &self.contact);
         self.turnstile.act(world, &self.contact);
         self.holds.act(world);
+        let calm_since = self.healed_at.map(|at| at.max(self.holds.released_at()));
+        let is_late = !self.open.is_empty() && calm_since.is_some_and(|at| at < world.now());
+        self.watchdog.act(is_late, world);
     }
 
     /// Processes an entry of the history. To a failed execution, it adds what happened to its
@@ -221,7 +228,7 @@ impl TestHost {
     ) -> Vec<CaseFailure> {
         let reply = self.reports.borrow_mut().pop_front();
         let (ref report, reported_at) = reply.unwrap_or((SuiteReport::default(), now));
-        let holds = &self.holds;
+        let (holds, is_cut_short) = (&self.holds, self.watchdog.reset());
         let traffic = ExecutionTraffic {
             contact: &self.contact.borrow(),
             rules: &self.rules,
@@ -244,6 +251,7 @@ impl TestHost {
             now,
             follows_failure,
             has_crashed,
+            is_cut_short,
         };
         let cases = ended.cases();
 

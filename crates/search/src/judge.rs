@@ -6,6 +6,7 @@
 //! - `policy`: the choices of the search; `controls`: whether one of them is to blame;
 //! - `rulings`: decides each failure of a test program, with the help of all that follows;
 //! - `effects`: what the fault did to the data; `baselines`: the test without faults;
+//! - `calls`: the failures that marks and data decide by themselves;
 //! - `reasoning`: the experiments that a failure needs, and what they prove;
 //! - `likeness`: whether two failures are the same;
 //! - `changes`: the plan of each experiment; `experiments`: checks their validity; `runs`: runs
@@ -14,6 +15,7 @@
 //! `controls` and `reasoning` are pure functions of what the runs show.
 
 mod baselines;
+mod calls;
 mod changes;
 mod controls;
 mod effects;
@@ -247,7 +249,8 @@ impl<T> Run<T> {
             && self.plan.test_rules.is_lenient
             && !facts.is_examined
             && (facts.account.test.failures().any(|it| is_open(&self.plan, it))
-                || rulings::has_visible_effect(&self.plan, &facts.account))
+                || rulings::has_visible_effect(&self.plan, &facts.account)
+                || calls::has_other_error(&self.plan, &facts.account))
     }
 
     /// A run with a longer wait excuses this one only if both are equal until that wait.

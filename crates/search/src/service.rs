@@ -18,6 +18,7 @@ pub(crate) mod points;
 pub(crate) mod profile;
 pub mod rehearsal;
 pub(crate) mod results;
+pub(crate) mod rollbacks;
 pub(crate) mod stores;
 pub mod survey;
 pub(crate) mod templates;

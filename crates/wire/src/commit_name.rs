@@ -3,7 +3,7 @@
 use glomers_protocol::text::list;
 
 /// It separates a commit from its writes.
-pub(crate) const AFTER: &str = " after ";
+pub const AFTER: &str = " after ";
 /// No name of a request has this, so it separates the writes of a transaction.
 pub const SEPARATOR: &str = "; ";
 

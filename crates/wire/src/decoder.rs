@@ -18,6 +18,7 @@ use glomers_world::{Payload, Secrets, Side, World};
 use self::command::{Command, Output, hash};
 pub use self::redis::is_unknown_script;
 use crate::framing::{FrameError, Framer, RequestId, Step};
+use crate::mark::{self, Mark};
 use crate::name;
 use crate::statement::StatementDigest;
 
@@ -29,8 +30,6 @@ const MAX_BUFFERED_BYTES: usize = 16 << 20;
 const MAX_HANDSHAKE_REQUESTS: usize = 12;
 /// The name of a write that executes nothing.
 const PREPARATION: &str = "preparation";
-/// The header of a mark.
-const MARK: &[u8] = b"\nGlomers-Mark:";
 
 /// What the earlier traffic says about a request.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -47,8 +46,8 @@ pub struct Content {
     /// Whether its sender has sent it before: on this connection, as with a poll, or at the same
     /// position of another one, as with a handshake.
     pub is_recurring: bool,
-    /// Whether a test has sent it to itself, only to mark a direct call as an operation.
-    pub is_mark: bool,
+    /// `Some` if a test has sent it to itself, only to show a direct call.
+    pub mark: Option<Mark>,
     /// The digest of the SQL that it executes, if its connection is framed.
     pub statement: Option<StatementDigest>,
 }
@@ -138,10 +137,13 @@ impl Decoder {
                         fingerprint: *fingerprint,
                         position,
                         is_recurring,
-                        is_mark: head.windows(MARK.len()).any(|it| it.eq_ignore_ascii_case(MARK)),
+                        mark: Mark::of(head),
                         ..Content::default()
                     };
-                    let name = name::of(head, secrets);
+                    let name = match content.mark {
+                        Some(Mark::Call) => mark::name_of_call(head),
+                        _ => name::of(head, secrets),
+                    };
                     requests.push(Request {
                         id: Some(*id),
                         name,
@@ -204,7 +206,7 @@ impl Decoder {
             is_preparation: false,
             is_indirect,
             is_recurring,
-            is_mark: false,
+            mark: None,
             statement,
         };
         Some(Request { id, name, content, data })

@@ -3,7 +3,8 @@
 //! - [`framing`]: where requests and replies end; [`status`]: whether a reply is an error;
 //! - [`decoder`]: what a request does, which may depend on earlier traffic;
 //! - [`name`]: what a request is called, in any protocol; [`statement`]: the digest of its SQL;
-//! - [`transactions`]: the writes before a commit, which are a part of its [`commit_name`].
+//! - [`transactions`]: the writes before a commit, which are a part of its [`commit_name`];
+//! - [`mark`]: the exchange with which a test shows a direct call.
 //!
 //! This crate only reads bytes. It knows nothing about plans or faults.
 
@@ -13,6 +14,7 @@ mod bytes;
 pub mod commit_name;
 pub mod decoder;
 pub mod framing;
+pub mod mark;
 pub mod name;
 pub mod statement;
 pub mod status;

@@ -2,6 +2,7 @@
 //! watchers of messages, logs, connections and datagrams.
 
 use std::borrow::Cow;
+use std::time::Duration;
 
 use glomers_lockstep::frames::Frame;
 use glomers_node::Time;
@@ -38,6 +39,8 @@ pub struct Payload<'a> {
     pub connection: Option<(u64, Side)>,
     /// The bytes, which may be anything.
     pub data: &'a [u8],
+    /// The stack of the thread that has sent it. Empty unless stacks are recorded.
+    pub stack: &'a [Frame],
 }
 
 type PayloadWatcher = Box<dyn FnMut(&Payload<'_>)>;
@@ -63,6 +66,8 @@ pub(crate) struct Records {
     pub(crate) datagram_statistics: DatagramStatistics,
     /// `None` unless the caller has asked for stacks.
     pub(crate) stacks: Option<StackRecorder>,
+    /// How long after the first operation the programs begin to read theirs.
+    pub(crate) stack_delay: Duration,
     /// The limit on bytes in flight to one host, which the overflow violation quotes.
     pub(crate) in_flight_limit_bytes: usize,
 }
@@ -94,6 +99,7 @@ impl Records {
             datagram_watchers: Vec::new(),
             datagram_statistics: DatagramStatistics::default(),
             stacks: None,
+            stack_delay: Duration::ZERO,
             in_flight_limit_bytes: limits.input_bytes,
         }
     }
@@ -206,8 +212,9 @@ impl Records {
     }
 
     /// Whether the programs must read their stacks. No report names a request of their startup.
-    pub(crate) fn wants_stacks(&self) -> bool {
-        self.stacks.is_some() && self.comparisons.origin.is_some()
+    pub(crate) fn wants_stacks(&self, now: Time) -> bool {
+        self.stacks.is_some()
+            && self.comparisons.origin.is_some_and(|at| at + self.stack_delay <= now)
     }
 
     /// Keeps the stack of the thread that has caused the next record.

@@ -189,6 +189,13 @@ impl World {
         self.records.stacks.get_or_insert_default().clone()
     }
 
+    /// Gives payloads their stacks, from this long after the first operation on. Until then, a cache
+    /// can answer for the programs.
+    pub fn read_stacks_after(&mut self, delay: Duration) {
+        self.record_stacks();
+        self.records.stack_delay = delay;
+    }
+
     /// Replaces the latency model: from now on `order` decides when messages between nodes and
     /// services arrive. Only for virtual time, since real time would add delays of its own.
     pub fn set_delivery_order(&mut self, order: DeliveryOrder) {

@@ -75,6 +75,11 @@ pub(crate) fn expand(path: &Path, text: &str) -> Result<Expansion, Mistake> {
         };
         let can_migrate = !servers.is_empty() && hosts.iter().all(|(_, host)| is_plain(host));
         expansion.insert("test".into(), expander.runner(runner, test, can_migrate)?.into());
+        for (name, _) in hosts.iter().filter(|(_, host)| !host.contains_key("builtin")) {
+            servers.extend(
+                expander.keys_of_servers(runner).map(|keys| (name.to_string(), keys.into())),
+            );
+        }
     }
     if !servers.is_empty() {
         expansion.insert("host".into(), servers.into());

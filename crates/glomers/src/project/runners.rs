@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use glomers_launcher::NODE_PRELOAD;
 use serde::Deserialize;
 
 use super::script::Scripts;
@@ -29,22 +30,41 @@ macro_rules! files {
 /// The plugins and scripts that the definitions name.
 const FILES: &[(&str, &str)] = files![
     "GlomersLauncher.java",
+    "GlomersMarks.java",
+    "glomers_calls.cjs",
+    "glomers_calls.py",
     "glomers_circus.cjs",
+    "glomers_commits.py",
     "glomers_django.py",
+    "glomers_drivers.cjs",
+    "glomers_handlers.go",
     "glomers_jest.cjs",
+    "glomers_marks.cjs",
+    "glomers_marks.go",
     "glomers_marks.py",
+    "glomers_marks.rb",
     "glomers_minitest.rb",
     "glomers_mocha.cjs",
+    "glomers_modules.cjs",
     "glomers_node.cjs",
+    "glomers_node_setup.mjs",
+    "glomers_overlay.go",
+    "glomers_preload.cjs",
     "glomers_pytest.py",
     "glomers_rspec.rb",
     "glomers_selection.cjs",
+    "glomers_sources.cjs",
     "glomers_tap.rb",
     "glomers_vitest.mjs",
     "glomers_vitest_setup.mjs",
     "maven.sh",
     "suites.sh",
 ];
+
+/// The files with which any process of Node.js announces the stacks of its requests.
+const STACKS_IN_NODE: [&str; 3] = ["glomers_drivers.cjs", "glomers_modules.cjs", NODE_PRELOAD];
+/// Those with which it also marks calls.
+const MARKS_IN_NODE: [&str; 3] = ["glomers_calls.cjs", "glomers_marks.cjs", "glomers_sources.cjs"];
 
 pub(super) static ALL: LazyLock<Vec<Runner>> = LazyLock::new(|| {
     DEFINITIONS.iter().map(|text| toml::from_str(text).expect("a test reads it")).collect()
@@ -62,6 +82,9 @@ pub(super) struct Runner {
     pub(super) inherits: Vec<String>,
     /// What the test finds in `$GLOMERS_DATA_DIR`.
     files: Vec<String>,
+    /// Whether those files mark the calls from test code into the project.
+    pub(super) marks_calls: bool,
+    is_javascript: bool,
     /// The plain keys of `[test]`.
     pub(super) keys: toml::Table,
     /// Its commands. `@TESTS@` is the key `tests`, or else `default_tests`. `@FILES@` is the same
@@ -150,9 +173,23 @@ pub(super) fn split_case(item: &str) -> (&str, Option<&str>) {
 }
 
 impl Runner {
-    /// The name and the text of each of its files.
-    pub(super) fn files(&self) -> impl Iterator<Item = (&str, &'static str)> {
-        let file = |name: &String| FILES.iter().find(|(known, _)| known == name);
-        self.files.iter().map(move |name| *file(name).expect("a test reads it"))
+    /// The name and the text of each file that it adds to the test's host.
+    pub(super) fn files(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
+        let of_node = MARKS_IN_NODE.into_iter().filter(|_| self.is_javascript);
+        self.files
+            .iter()
+            .map(String::as_str)
+            .chain(of_node)
+            .map(file)
+            .chain(self.files_of_servers())
     }
+
+    /// The same for the project's own servers, which are likely to have the language of their tests.
+    pub(super) fn files_of_servers(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
+        STACKS_IN_NODE.into_iter().filter(|_| self.is_javascript).map(file)
+    }
+}
+
+fn file(name: &str) -> (&'static str, &'static str) {
+    *FILES.iter().find(|(known, _)| *known == name).expect("a test reads it")
 }

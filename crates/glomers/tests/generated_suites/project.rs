@@ -62,6 +62,7 @@ pub(super) struct Row {
     pub(super) is_wrong: bool,
     pub(super) cases: Vec<String>,
     pub(super) operation: Option<String>,
+    pub(super) other_operations: Vec<String>,
     /// `none`, `part`, `twice` or `other`.
     pub(super) effect: Option<String>,
     /// The table of each difference in the data.
@@ -80,6 +81,12 @@ impl Row {
             is_wrong: row["fate"] == "wrong",
             cases: row["cases"].as_array().into_iter().flatten().filter_map(text).collect(),
             operation: text(&row["effect"]["operation"]),
+            other_operations: row["effect"]["other-operations"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .filter_map(text)
+                .collect(),
             effect: text(&row["effect"]["extent"]),
             tables: differences.filter_map(|difference| text(&difference["table"])).collect(),
             seed: row["seeds"][0].as_u64().expect("a row has a seed"),

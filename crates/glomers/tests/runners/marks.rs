@@ -1,6 +1,6 @@
 //! A test client calls its application without a socket. Marks make each such call an operation.
 
-use super::{change_test, django_project, project, set_variable, sweep_lost_replies};
+use super::{change_test, django_project, project, set_variable};
 use crate::support::{Ended, Sandbox};
 
 /// Sweeps the first seeds of the plan, with a variable that the suite reads.
@@ -11,8 +11,8 @@ fn sweep_with(sandbox: &Sandbox, variable: &str, seeds: &str) -> Ended {
 
 /// Executes the suite once under these faults. Returns the requests and the statuses of its marks,
 /// and `write` for each request to Redis, in their order.
-fn traffic(sandbox: &Sandbox, runner: &str, faults: &str) -> Vec<String> {
-    let test = format!("[test]\nrunner = '{runner}'\nrepeat = false");
+pub(super) fn traffic(sandbox: &Sandbox, keys: &str, faults: &str) -> Vec<String> {
+    let test = format!("[test]\n{keys}\nrepeat = false");
     sandbox.write("cluster.toml", format!("version = 4\nhost.cache.builtin = 'redis'\n{test}"));
     sandbox.write("faults.txt", faults);
     sandbox.glomers("test --nemesis-script faults.txt --time-limit 1 --recovery-time 0 --seed 0");
@@ -33,7 +33,7 @@ fn traffic(sandbox: &Sandbox, runner: &str, faults: &str) -> Vec<String> {
 fn the_client_of_django_has_marks() {
     let Some(sandbox) = django_project() else { return };
     let expected = [["POST /first", "write", "200"], ["POST /second", "write", "200"]];
-    assert_eq!(traffic(&sandbox, "django", ""), expected.concat());
+    assert_eq!(traffic(&sandbox, "runner = 'django'", ""), expected.concat());
 }
 
 #[test]
@@ -56,26 +56,20 @@ fn the_clients_of_flask_and_starlette_have_marks() {
         ["GET /receipt", "write", "200"],
         ["POST /later", "write", "200"],
     ];
-    assert_eq!(traffic(&sandbox, "pytest", fails_background_task), expected.concat());
+    assert_eq!(traffic(&sandbox, "runner = 'pytest'", fails_background_task), expected.concat());
     assert!(sandbox.read("node-logs/test.log").contains("ConnectionResetError"));
 }
 
 #[test]
-#[ignore = "needs Redis and Ruby"]
-fn the_mark_of_the_guide_makes_a_call_of_rack_an_operation() {
-    const SUITE: &str = "APP = GlomersMark.new(->(_) { add('first') && add('second') && [200] })\n\
-        class RackTest < Minitest::Test\n\
-        def test_pay = assert APP.call('REQUEST_METHOD' => 'POST', 'PATH_INFO' => '/pay')\nend";
-    let guide = include_str!("../../../../docs/src/direct-calls.md");
-    let (_, rest) = guide.split_once("```ruby").expect("the guide has the listing");
-    let (mark, _) = rest.split_once("```").expect("it ends");
-
-    let suite = ["require 'minitest/autorun'\n", include_str!("bank.rb"), mark, SUITE].concat();
-    let files = [("test/test_helper.rb", ""), ("test/rack_test.rb", &suite)];
-    let Some(sandbox) = project(("ruby", "-erequire'minitest'"), &files) else { return };
-    sandbox.glomers("init").expect_code(0);
-    let ended = sweep_lost_replies(&sandbox, "cluster.toml", 1);
-    ended.expect_code(2).expect_noted(&["POST /pay is half done"]);
+#[ignore = "needs Redis, Ruby and Rack::Test"]
+fn the_client_of_rack_has_marks() {
+    const SUITE: &str = "require 'minitest/autorun'\nrequire 'rack/test'\nrequire_relative '../bank'\n\
+        class RackTest < Minitest::Test\ninclude Rack::Test::Methods\n\
+        def app = ->(_) { add('first') && [201, {}, []] }\n\
+        def test_pay = assert(post('/pay').created?)\nend";
+    let files = [("bank.rb", include_str!("bank.rb")), ("test/rack_test.rb", SUITE)];
+    let Some(sandbox) = project(("ruby", "-erequire'rack/test'"), &files) else { return };
+    assert_eq!(traffic(&sandbox, "runner = 'minitest'", ""), ["POST /pay", "write", "201"]);
 }
 
 #[test]

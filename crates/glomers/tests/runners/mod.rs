@@ -7,6 +7,7 @@
 //! suite asks for that, which would double its write.
 
 mod build;
+mod calls;
 mod marks;
 
 use std::io::ErrorKind;
@@ -124,11 +125,13 @@ struct Suite {
     items: [&'static str; 2],
     /// An item that selects nothing.
     absent: &'static str,
+    /// Whether the project makes the writes. Otherwise test code does, and no data is compared.
+    has_marks: bool,
 }
 
 impl Suite {
     fn assert_is_detected_and_passes(&self) {
-        let &Self { ref sandbox, runner, case, position: (file, line), items, absent } = self;
+        let &Self { ref sandbox, runner, case, position: (file, line), items, absent, .. } = self;
         let real_server = listen_at_address_of_redis(sandbox);
         sandbox.glomers("init").expect_code(0).expect_noted(&[&format!("runner {runner}")]);
 
@@ -136,8 +139,11 @@ impl Suite {
         let results: Value = correct.expect_code(0).stdout.parse().expect("it is JSON");
         let cases = results["cases"].as_array().expect("it has cases");
         assert_eq!(cases.iter().filter(|it| it["interrupted"] == 1).count(), 2, "{results}");
-        // These suites call their database themselves.
-        assert_eq!(results["coverage"]["data-compared-in-part"], 2, "{results}");
+        assert_eq!(
+            results["coverage"]["data-compared"],
+            if self.has_marks { 2 } else { 0 },
+            "{results}"
+        );
         correct.expect_noted(&[case]);
         assert!(!correct.stderr.contains(SELECTION_PROBLEM), "{}", correct.stderr);
 
@@ -217,6 +223,7 @@ fn pytest() -> Option<Suite> {
         position: ("/test_bank.py", 11),
         items: ["tests/test_bank.py::test_pay", "tests/test_bank.py::TestAccount::test_get[Bob]"],
         absent: "tests/test_bank.py::test_absent",
+        has_marks: false,
     })
 }
 
@@ -262,6 +269,7 @@ fn django() -> Option<Suite> {
         position: ("/bank.py", 10),
         items: ["test_bank.BankTest.test_pay", "test_bank.BankTest.test_get"],
         absent: "test_bank.BankTest.test_absent",
+        has_marks: true,
     })
 }
 
@@ -282,6 +290,7 @@ fn go() -> Option<Suite> {
         position: ("bank_test.go", 27),
         items: ["./orders::TestPay// (GET)", "./refunds::TestPayTwice"],
         absent: "./orders::TestPay/absent",
+        has_marks: false,
     })
 }
 
@@ -300,6 +309,7 @@ fn jest() -> Option<Suite> {
             "[id]/bank.test.js::/ (GET) twice",
         ],
         absent: "[id]/bank.test.js::absent",
+        has_marks: false,
     })
 }
 
@@ -334,6 +344,7 @@ fn vitest() -> Option<Suite> {
         position: ("bank.test.js", 13),
         items: ["bank.test.js::balance > marker > #deposit()", "bank.test.js::/ (GET) twice"],
         absent: "bank.test.js::absent",
+        has_marks: false,
     })
 }
 
@@ -352,6 +363,7 @@ fn mocha() -> Option<Suite> {
         position: ("test/bank.js", 12),
         items: ["test/bank.js::balance > marker > #deposit()", "test/bank.js::/ (GET) twice"],
         absent: "test/bank.js::absent",
+        has_marks: false,
     })
 }
 
@@ -373,6 +385,7 @@ fn node() -> Option<Suite> {
         position: ("/bank.test.js", 13),
         items: ["bank.test.js::/ (GET) > a", "bank.test.js::other > #deposit()"],
         absent: "bank.test.js::absent",
+        has_marks: false,
     })
 }
 
@@ -391,6 +404,7 @@ fn cargo() -> Option<Suite> {
         position: ("tests/api.rs", 23),
         items: ["--test=api::pay", "--test=api::account::get"],
         absent: "--test=api::absent",
+        has_marks: false,
     })
 }
 
@@ -407,6 +421,7 @@ fn maven() -> Option<Suite> {
         position: ("BankTest.java", 18),
         items: ["BankTest#names(String)[2]", "BankTest#payTwice"],
         absent: "BankTest#absent",
+        has_marks: false,
     })
 }
 
@@ -424,6 +439,7 @@ fn rspec() -> Option<Suite> {
         position: ("/bank.rb", 6),
         items: ["spec/bank_spec.rb[1:3:1]", "spec/bank_spec.rb:5"],
         absent: "spec/bank_spec.rb[1:77]",
+        has_marks: true,
     })
 }
 
@@ -444,6 +460,7 @@ fn minitest() -> Option<Suite> {
             "test/bank_test.rb::BankTest#test_/pay/ (GET)",
         ],
         absent: "test/bank_test.rb::BankTest#test_absent",
+        has_marks: true,
     })
 }
 

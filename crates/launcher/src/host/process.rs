@@ -16,7 +16,7 @@ use nix::unistd::Pid;
 use super::cases::Reader;
 use super::records::Records;
 use crate::host::clock::time_of_day;
-use crate::{Announcement, POSTGRES_STATE, STATE, ServerCommand, UNPRIVILEGED_ID};
+use crate::{Announcement, NODE_PRELOAD, POSTGRES_STATE, STATE, ServerCommand, UNPRIVILEGED_ID};
 
 /// The capacity of each server's pipe. A server that fills its pipe has to wait for the launcher.
 const PIPE_BYTES: i32 = 1 << 20;
@@ -40,6 +40,14 @@ pub(super) struct Process {
     line: Vec<u8>,
 }
 
+/// The variable that makes Node.js load [`NODE_PRELOAD`], if the host has that file.
+fn node_options(command: &ServerCommand) -> Option<(&'static str, String)> {
+    const NAME: &str = "NODE_OPTIONS";
+    let file = Path::new(&env::var_os("GLOMERS_DATA_DIR")?).join(NODE_PRELOAD);
+    let own = command.variables.iter().find(|(name, _)| name == NAME).map_or("", |(_, it)| it);
+    file.exists().then(|| (NAME, format!("--require={:?} {own}", file.to_string_lossy())))
+}
+
 impl Process {
     pub(super) fn start(command: ServerCommand, is_root: bool, stdin: Stdio) -> io::Result<Self> {
         let (output, input) = io::pipe()?;
@@ -51,6 +59,7 @@ impl Process {
             Command::new(if is_own { env::current_exe()? } else { command.program.clone() });
         process.args(is_own.then_some(POSTGRES_STATE));
         process.args(&command.arguments).envs(command.variables.iter().cloned());
+        process.envs(node_options(&command));
         process.stdin(stdin).stdout(input.try_clone()?).stderr(input);
         // Another user may not reach the folder in which Glomers is installed.
         if is_root && command.is_unprivileged && !is_own {

@@ -45,5 +45,5 @@ pub(super) fn to_log(stacks: &[FailureStack]) -> String {
 /// Whether a frame is in one of the files that a built-in runner adds.
 fn is_in_reporter(frame: &Frame) -> bool {
     let name = frame.file.rsplit('/').next().unwrap_or_default();
-    name.starts_with("glomers_") || name == "GlomersLauncher.java"
+    name.starts_with("glomers_") || ["GlomersLauncher.java", "GlomersMarks.java"].contains(&name)
 }

@@ -20,8 +20,8 @@ use super::cases::{self, Reader, Reports};
 use super::process::{Process, log};
 use super::{clock, failure, stacks};
 use crate::{
-    Announcement, CASE, CHECK, CaseRequest, CaseStatus, FailureStack, Prestart, RUN, ServerCommand,
-    SuiteEnd, SuiteReport, TERMINATE,
+    Announcement, CASE, CHECK, CaseRequest, CaseStatus, EXPIRE, FailureStack, Prestart, RUN,
+    ServerCommand, SuiteEnd, SuiteReport, TERMINATE,
 };
 
 /// The tasks of a host.
@@ -84,6 +84,8 @@ impl Tasks {
                     let request: Value = serde_json::from_slice(&std::mem::take(&mut self.line))?;
                     if request["body"]["type"] == TERMINATE {
                         must_terminate = true;
+                    } else if request["body"]["type"] == EXPIRE {
+                        self.running.iter_mut().for_each(Execution::expire);
                     } else if request["body"]["type"] == Prestart::TYPE {
                         self.prestart(Prestart::deserialize(&request["body"])?)?;
                     } else {
@@ -176,6 +178,11 @@ impl Execution {
 
     fn timeout(&self) -> Duration {
         self.process.command.timeout.unwrap_or_default()
+    }
+
+    fn expire(&mut self) {
+        self.process.command.timeout =
+            Some(Duration::from_secs((clock::now() - self.start).as_secs()));
     }
 
     fn time_left(&self) -> Duration {

@@ -27,6 +27,9 @@ pub struct Accepted {
     /// The request whose arrival makes the `assertions` fail.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub request: Option<String>,
+    /// The error with which a call fails after a lost request.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
     /// Whole messages.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub assertions: BTreeSet<Template>,
@@ -53,6 +56,9 @@ pub struct AcceptedEffect {
     /// The tables and fields that may differ.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub data: BTreeSet<String>,
+    /// A fault at one of these requests may have the same effect in any operation.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub requests: BTreeSet<String>,
     /// In the entries of earlier versions, the commits that may be repeated or missing.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub writes: BTreeSet<String>,
@@ -108,22 +114,27 @@ impl Accepted {
         file.failure.into_iter().map(check).collect()
     }
 
+    /// Whether it is about what the judge has traced a failure to.
+    pub fn has_cause(&self) -> bool {
+        self.effect.is_some() || self.request.is_some() || self.error.is_some()
+    }
+
     fn problem(&self) -> Option<&'static str> {
-        let Self { effect, data, request, assertions, cases, message, server, .. } = self;
-        let has_cause = effect.is_some() || request.is_some();
-        let is_assertion = !(has_cause || assertions.is_empty());
+        let Self { effect, data, request, error, assertions, cases, message, server, .. } = self;
+        let is_assertion = !(self.has_cause() || assertions.is_empty());
         let kinds = [
             effect.is_some(),
             data.is_some(),
             request.is_some(),
+            error.is_some(),
             is_assertion,
             message.is_some(),
             server.is_some(),
         ];
         if kinds.into_iter().filter(|is_present| *is_present).count() != 1 {
             Some(
-                "expected exactly one of `effect`, `data`, `request`, `assertions`, `message` or \
-                 `server`",
+                "expected exactly one of `effect`, `data`, `request`, `error`, `assertions`, \
+                 `message` or `server`",
             )
         } else if request.is_some() && assertions.is_empty() {
             Some("missing field `assertions`")
@@ -140,7 +151,7 @@ impl Accepted {
     /// A line by which the user can find it in the file.
     pub fn title(&self) -> &str {
         let operation = self.effect.as_ref().map(|effect| effect.operation.as_str());
-        let operation = operation.or(self.data.as_deref());
+        let operation = operation.or(self.data.as_deref()).or(self.error.as_deref());
         let template = self.server.as_ref().or(self.assertions.first()).map(Template::as_str);
         let text = operation.or(template).or(self.message.as_deref()).unwrap_or_default();
         text.lines().next().unwrap_or_default()
@@ -149,8 +160,7 @@ impl Accepted {
 
 impl fmt::Display for Accepted {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { effect, data, request, assertions, cases, message, server, even_if_wrong } =
-            self;
+        let Self { effect, data, request, error, assertions, cases, message, server, .. } = self;
         let names =
             |all: &BTreeSet<String>| all.first().map(|_| array(all.iter().map(|it| quoted(it))));
         let effect = effect.as_ref();
@@ -159,14 +169,16 @@ impl fmt::Display for Accepted {
             ("effect.extent", effect.map(|it| serde_json::json!(it.extent).to_string())),
             ("effect.acknowledged", effect.map(|it| it.is_acknowledged.to_string())),
             ("effect.data", effect.and_then(|it| names(&it.data))),
+            ("effect.requests", effect.and_then(|it| names(&it.requests))),
             ("effect.writes", effect.and_then(|it| names(&it.writes))),
             ("data", data.as_deref().map(quoted)),
             ("request", request.as_deref().map(quoted)),
+            ("error", error.as_deref().map(quoted)),
             ("assertions", assertions.first().map(|_| array(assertions.iter().map(block)))),
             ("message", message.as_deref().map(quoted)),
             ("server", server.as_ref().map(block)),
             ("cases", cases.as_ref().map(|cases| array(cases.iter().map(|case| quoted(case))))),
-            ("even-if-wrong", even_if_wrong.then(|| true.to_string())),
+            ("even-if-wrong", self.even_if_wrong.then(|| true.to_string())),
         ];
         writeln!(formatter, "[[failure]]")?;
         let mut present = keys.into_iter().filter_map(|(key, value)| Some((key, value?)));

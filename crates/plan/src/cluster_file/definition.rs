@@ -128,6 +128,10 @@ pub struct TestOptions {
     pub runs_once: bool,
     /// The hosts that `localhost` prefers, if several listen on a port.
     pub localhost: Vec<NodeId>,
+    /// The key `test-code`: files and folders, relative to the cluster file.
+    pub test_code: Vec<String>,
+    /// Whether the test has the variable [`ROLLBACKS`](crate::test::ROLLBACKS), and it is empty.
+    pub commits: bool,
 }
 
 /// A program other than a server.

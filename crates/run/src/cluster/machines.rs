@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use glomers_plan::cluster_file::definition::SETUP;
 use glomers_plan::cluster_file::varied::Assignment;
+use glomers_plan::test::ALL_CASES;
 use glomers_plan::{Kind, Plan};
 use glomers_protocol::{Body, NodeId};
 use glomers_world::{SpawnError, TcpOptions, World};
@@ -45,6 +46,9 @@ impl Cluster {
         }
         let mut servers = Servers::new(file, &plan.nodes, world)?;
         servers.start_with(&plan.varied);
+        servers.rollbacks.extend(plan.test_rules.rollbacks.keys().cloned());
+        // Concurrent executions would restore each other's data.
+        servers.rollbacks.extend((plan.concurrency > 1).then(|| ALL_CASES.to_owned()));
         let mut options = TcpOptions::new(servers.hosts.clone());
         options.exempts_clients = plan.drivers().is_empty();
         servers.enable_tcp(options, world);

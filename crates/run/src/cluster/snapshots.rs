@@ -3,7 +3,7 @@
 //! A host's launcher runs the command, and logs its output as [`StateLine`]s. No such run is
 //! stored.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use glomers_launcher::{STATE, StateLine};
 use glomers_node::Time;
 use glomers_plan::Plan;
 use glomers_protocol::NodeId;
-use glomers_world::World;
+use glomers_world::{Side, World};
 
 use super::Cluster;
 use crate::account::{Snapshot, StateError};
@@ -26,6 +26,10 @@ pub(crate) struct SnapshotReader {
     has_begun: bool,
     open: Rc<RefCell<BTreeMap<NodeId, Reading>>>,
     done: Vec<Snapshot>,
+    /// Whether the hosts have sent more requests than the plan allows.
+    is_over_limit: Rc<Cell<bool>>,
+    /// When that has ended the wait.
+    pub(crate) cut_short_at: Option<Duration>,
 }
 
 /// A snapshot in progress.
@@ -55,6 +59,15 @@ impl SnapshotReader {
                 reading.add(line);
             }
         });
+        if let Some((limit, since)) = plan.test_rules.intervention.max_requests {
+            let (start, is_over_limit) = (reader.origin + since, Rc::clone(&reader.is_over_limit));
+            let mut count = 0;
+            world.watch_payloads(move |payload| {
+                let is_reply = matches!(payload.connection, Some((_, Side::Acceptor)));
+                count += u64::from(!is_reply && payload.time >= start);
+                is_over_limit.set(count > limit);
+            });
+        }
         reader
     }
 
@@ -73,6 +86,10 @@ impl SnapshotReader {
     pub(crate) fn act(&mut self, world: &mut World, cluster: &Cluster) {
         self.collect(world, cluster);
         let now = world.now().since(self.origin);
+        if self.is_over_limit.get() && !self.has_begun {
+            (self.cut_short_at, self.has_begun) = (Some(now), true);
+            self.planned.iter_mut().for_each(|(at, _)| *at = now);
+        }
         let is_due = |(at, host): &mut (Duration, NodeId)| {
             *at <= now && !self.open.borrow().contains_key(host)
         };

@@ -7,18 +7,25 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use glomers_node::Time;
+use glomers_plan::Plan;
+use glomers_plan::cluster_file::definition::TestOptions;
 use glomers_protocol::NodeId;
 use glomers_wire::decoder::{Content, Decoder};
 use glomers_wire::framing::{ReplyPart, Step};
+use glomers_wire::mark::CallEnd;
 use glomers_wire::status::Status;
-use glomers_world::{ConnectionEvent, Payload, ResetCause, Side, World};
+use glomers_world::{ConnectionEvent, HAS_SUPERVISOR, Payload, ResetCause, Side, World};
 use rustc_hash::FxBuildHasher;
 
+use super::calls::keep_operations;
+use super::sources::Sources;
 use super::{Entry, FirstWords, MAX_ENTRIES, MIN_WAIT, Reading, Tracker, complete_names};
 use crate::requests::PointKind;
 
 /// A request that has waited for longer than this, as a blocking read does, has not caused a sync.
 const MAX_WORK: Duration = Duration::from_secs(1);
+/// A runner has started by then, and has had no time to open a connection.
+const RUNNER_START: Duration = Duration::from_millis(3);
 
 /// A request on a connection, and what became of it. Times count from the first operation.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,6 +41,8 @@ pub struct Exchange {
     /// When its receiver began the last sync before the reply ended. Such a request is a *commit*.
     pub synced_at: Option<Duration>,
     pub reply: Option<Reply>,
+    /// How its call has ended, if it is the mark of one.
+    pub call_end: Option<CallEnd>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -104,10 +113,16 @@ impl Exchange {
 }
 
 impl RequestLog {
-    pub(crate) fn start(world: &mut World, decoder: &Decoder) -> Self {
+    pub(crate) fn start(world: &mut World, decoder: &Decoder, plan: &Plan) -> Self {
         let (state, start) = (Rc::<RefCell<State>>::default(), world.now());
         let [of_payloads, of_connections] = [&state; 2].map(Rc::clone);
         let mut tracker = Tracker::new(world, decoder);
+        // The constant keeps the patterns out of the playground's download.
+        if HAS_SUPERVISOR && plan.test_rules.intervention.reads_stacks {
+            world.read_stacks_after(RUNNER_START);
+            let TestOptions { directory, test_code, .. } = plan.test_options();
+            tracker.sources = Some(Sources::new(&directory, &test_code));
+        }
         world.watch_payloads(move |payload| {
             let now = payload.time.since(start);
             of_payloads.borrow_mut().observe_write(now, payload, &tracker.read(now, payload));
@@ -140,6 +155,7 @@ impl RequestLog {
         self.state.borrow_mut().clear_bystanders();
         let State { mut entries, mut exchanges, .. } = self.state.take();
         complete_names(entries.iter_mut().chain(exchanges.iter_mut().map(|it| &mut it.request)));
+        keep_operations(&mut entries, &mut exchanges);
         (entries, exchanges)
     }
 }
@@ -168,11 +184,12 @@ impl State {
         let exchange = Exchange {
             request,
             port: link.port,
-            connected_at: link.opened_at.take(),
+            connected_at: link.opened_at.take().filter(|_| !entry.is_call()),
             digest,
             arrived_at: None,
             synced_at: None,
             reply: None,
+            call_end: None,
         };
         self.exchanges.push(exchange);
     }
@@ -204,6 +221,10 @@ impl State {
         }
         for open in link.open.iter().filter(|open| open.reply_end.is_some()) {
             in_progress.retain(|(index, _)| *index != open.index);
+            let Exchange { request, call_end, .. } = &mut exchanges[open.index];
+            if request.is_call() {
+                call_end.get_or_insert_with(|| CallEnd::of(payload.data));
+            }
         }
     }
 
@@ -264,6 +285,7 @@ impl State {
             connection: request.and_then(|request| request.connection),
             name: name.to_owned(),
             content: Content { statement, ..Content::default() },
+            code: request.map(|request| request.code.clone()).unwrap_or_default(),
             id: None,
             first_words: FirstWords::default(),
         };

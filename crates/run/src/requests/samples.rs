@@ -1,5 +1,6 @@
 //! Requests for unit tests.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use glomers_node::Time;
@@ -7,10 +8,12 @@ use glomers_plan::cluster_file::TEST;
 use glomers_protocol::NodeId;
 use glomers_text::stable_hash;
 use glomers_wire::decoder::{Content, Decoder};
+use glomers_wire::mark::{CallEnd, Mark};
 use glomers_wire::status::Status;
 use glomers_world::{Payload, Side};
 
 use super::log::Reply;
+use super::sources::SendingCode;
 use super::{Entry, Exchange, FirstWords, Tracker};
 use crate::requests::PointKind;
 
@@ -31,6 +34,7 @@ pub fn request(text: &str, second: u64) -> Exchange {
             connection: Some(second),
             name: text.split_once(' ').map_or(text, |(name, _)| name).to_owned(),
             content: Content::default(),
+            code: SendingCode::default(),
             id: None,
             first_words: FirstWords::default(),
         },
@@ -38,10 +42,20 @@ pub fn request(text: &str, second: u64) -> Exchange {
         arrived_at: Some(at),
         synced_at: None,
         reply: Some(Reply { sent_at: at, status: Status::Other, is_received: true }),
+        call_end: None,
     }
 }
 
-/// The same with a sync.
+/// The mark of a call that returns.
+pub fn call(name: &str, seconds: Range<u64>) -> Exchange {
+    let mut mark = request(name, seconds.start);
+    (mark.request.dest, mark.request.content.mark) = (TEST.into(), Some(Mark::Call));
+    let sent_at = Duration::from_secs(seconds.end);
+    let reply = Some(Reply { sent_at, status: Status::Http(200), is_received: true });
+    Exchange { reply, call_end: Some(CallEnd::Returned), ..mark }
+}
+
+/// A [`request`] with a sync.
 pub fn commit(text: &str, second: u64) -> Exchange {
     Exchange { synced_at: Some(Duration::from_secs(second)), ..request(text, second) }
 }
@@ -54,7 +68,9 @@ pub fn queries(statements: &[&str]) -> Vec<Entry> {
     let mut write = |second: u64, from: Side, data: &[u8]| {
         let at = Duration::from_secs(second);
         let connection = Some((0, from));
-        tracker.read(at, &Payload { time: Time::ZERO + at, src, dest, connection, data }).entries
+        tracker
+            .read(at, &Payload { time: Time::ZERO + at, src, dest, connection, data, stack: &[] })
+            .entries
     };
     write(0, Side::Initiator, b"\0\0\0\x10\0\x03\0\0user\0a\0\0");
     write(0, Side::Acceptor, READY);

@@ -20,7 +20,8 @@ impl Wire {
     fn write(&mut self, from: Side, data: &[u8]) -> Option<Entry> {
         let [src, dest] = &["api", "db"].map(NodeId::from);
         let connection = Some((self.connection, from));
-        let payload = Payload { time: Time::ZERO + self.now, src, dest, connection, data };
+        let payload =
+            Payload { time: Time::ZERO + self.now, src, dest, connection, data, stack: &[] };
         self.tracker.read(self.now, &payload).entries.pop()
     }
 

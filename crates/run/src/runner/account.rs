@@ -45,6 +45,7 @@ impl Runner<'_> {
             logs: mem::take(&mut self.cluster.logs),
             requests,
             exchanges,
+            wait_cut_short_at: self.snapshots.as_ref().and_then(|reader| reader.cut_short_at),
             snapshots: self.snapshots.take().map(SnapshotReader::finish).unwrap_or_default(),
             is_test_isolated: self
                 .test

@@ -67,7 +67,8 @@ impl Runner<'_> {
         self.observer.event(&Event::Ready { after: self.origin });
         self.test = TestHost::watch(self.plan, self.obstacles.take(), &mut self.world);
         let decoder = std::mem::take(&mut self.startup_decoder).take();
-        self.requests = self.test.is_some().then(|| RequestLog::start(&mut self.world, &decoder));
+        self.requests =
+            self.test.is_some().then(|| RequestLog::start(&mut self.world, &decoder, self.plan));
         self.snapshots =
             self.test.is_some().then(|| SnapshotReader::start(self.plan, &mut self.world));
         self.log_syncs();

@@ -42,6 +42,8 @@ pub(super) struct EndedExecution<'a> {
     pub(super) follows_failure: bool,
     /// Whether more of its processes have crashed than without faults.
     pub(super) has_crashed: bool,
+    /// Whether the watchdog has ended it.
+    pub(super) is_cut_short: bool,
 }
 
 impl EndedExecution<'_> {
@@ -167,6 +169,7 @@ impl EndedExecution<'_> {
                 is_unfinished,
                 hangs: is_unfinished && self.is_long_after_faults(report),
                 is_crash: false,
+                is_cut_short: is_unfinished && self.is_cut_short,
             }
         });
         let log = report.messages.iter().filter(|_| report.status == CaseStatus::Passed);

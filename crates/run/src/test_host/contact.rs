@@ -5,7 +5,7 @@
 //!
 //! If the application runs on the test's host, its requests to other hosts are not the test's. They
 //! are known by beginning while the test waits for a reply from its own host, or after it has lost
-//! that reply.
+//! that reply. The requests of a marked call are the test's own, and its mark is none.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
@@ -16,6 +16,7 @@ use glomers_node::Time;
 use glomers_protocol::NodeId;
 use glomers_text::similarity::pattern;
 use glomers_wire::framing::{Debt, Framer, RequestId, Step};
+use glomers_wire::mark::begins_call;
 use glomers_wire::status::{ERROR_BYTES, Status, is_refusal, without_progress};
 use glomers_wire::{is_encrypted, name};
 use glomers_workloads::test_program::completion::Requests;
@@ -356,6 +357,9 @@ impl Contact {
 
     fn observe_write(&mut self, &Payload { time, connection, data, .. }: &Payload<'_>) {
         let Some((number, from)) = connection else { return };
+        if from == Side::Initiator && begins_call(data) {
+            self.links.remove(&number);
+        }
         let Some(link) = self.links.get_mut(&number) else { return };
         let steps = link.framer.read(time, from, data);
         if from == Side::Initiator {

@@ -103,6 +103,8 @@ pub struct CaseFailure {
     pub hangs: bool,
     /// Whether it is the last failure of an execution in which a process has crashed.
     pub is_crash: bool,
+    /// Whether the case was ended before its timeout, because of a busy poller.
+    pub is_cut_short: bool,
 }
 
 impl TestRecord {
@@ -167,7 +169,7 @@ impl CaseFailure {
         self.follows_fault
             && self.traffic.requests == Requests::LastFailed
             && (self.is_located || !self.traffic.has_late_answer)
-            && !(self.traffic.is_refused || self.hangs)
+            && !(self.traffic.is_refused || self.hangs || self.is_cut_short)
     }
 
     /// Whether its message may be the report of a failed request. A case that ignores errors until

@@ -36,6 +36,12 @@ pub fn passed_case(name: &str, period: Range<Duration>) -> CaseRun {
     }
 }
 
+/// A case that fails at its end, after a fault.
+pub fn failed_case(name: &str, period: Range<Duration>) -> CaseRun {
+    let failure = CaseFailure { at: period.end, ..failure(name, "wrong", Requests::SomeFailed) };
+    CaseRun { failures: vec![failure], ..passed_case(name, period) }
+}
+
 /// The only failure of a case, after a fault.
 pub fn failure(case: &str, message: &str, requests: Requests) -> CaseFailure {
     let CaseRun { traffic, .. } = passed_case(case, Duration::ZERO..Duration::ZERO);
@@ -56,5 +62,6 @@ pub fn failure(case: &str, message: &str, requests: Requests) -> CaseFailure {
         is_unfinished: false,
         hangs: false,
         is_crash: false,
+        is_cut_short: false,
     }
 }

@@ -75,11 +75,13 @@ impl Baselines {
     pub(crate) fn of_case(
         &self,
         name: &str,
+        reads_stacks: bool,
         execute: Execute<'_>,
     ) -> Result<Arc<Account>, ExecuteError> {
         let mut plan = self.plain(CaseScope::Only(name.to_owned()));
         plan.test_rules.ends_early = false;
         plan.time_limit = self.plan.time_limit + self.plan.recovery;
+        plan.test_rules.intervention.reads_stacks = reads_stacks;
         self.run(plan, &mut Runs::new(execute))
     }
 
@@ -112,7 +114,7 @@ impl Baselines {
 
     /// One execution of the suite, or of only one case.
     fn plain(&self, scope: CaseScope) -> Plan {
-        let test_rules = TestPlan { scope, ..TestPlan::observing(Habits::default()) };
+        let test_rules = TestPlan { scope, ..self.plan.test_rules.observing(Habits::default()) };
         let plan = Plan { test_rules, ..calm(&self.plan) };
         without_fault(&observing(&plan, 1), &[])
     }
@@ -162,7 +164,7 @@ pub(super) fn without_fault(plan: &Plan, earlier: &[Statement]) -> Plan {
     if earlier.is_empty() {
         let rules = &mut plan.test_rules;
         (rules.scope, rules.habits) = (rules.scope.executed(), Habits::default());
-        (rules.has_outage, rules.overlap) = (false, None);
+        (rules.has_outage, rules.overlap, rules.aim) = (false, None, None);
         (plan.nemesis_kill_storage, plan.recovery) = (KillStorage::Kept, Duration::ZERO);
         if plan.operations.as_ref().is_some_and(|all| all.len() == 1 && all[0].at.is_zero()) {
             plan.time_limit = DOWNTIME;

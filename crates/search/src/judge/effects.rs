@@ -28,7 +28,8 @@ use glomers_run::account::Account;
 use glomers_run::test_host::CaseRun;
 use glomers_verdict::cases::Flaw;
 
-pub(super) use self::operation::is_preparing;
+pub(super) use self::encounter::case_at;
+pub(super) use self::operation::has_embedded_application;
 use super::baselines::Baselines;
 use super::runs::{Abort, Runs};
 use crate::executor::ExecuteError;
@@ -39,8 +40,6 @@ pub(super) struct Anomaly {
     pub(super) effect: Effect,
     /// Why it can't make a case wrong.
     pub(super) flaw: Option<Flaw>,
-    /// Whether it is harmless if the case has only reported an error.
-    pub(super) needs_symptom: bool,
     /// The case that has met the fault.
     pub(super) case: CaseRun,
 }

@@ -9,11 +9,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use glomers_data::Extent;
+use glomers_plan::Plan;
 use glomers_plan::cluster_file::TEST;
 use glomers_plan::script::Fault;
 use glomers_run::account::Account;
 use glomers_run::nemeses::KILL;
 use glomers_run::requests::bypass::bypassed_stores;
+use glomers_run::requests::{Entry, Exchange};
 use glomers_run::test_host::{CaseFailure, CaseRun, TEARDOWN, TestRecord};
 use glomers_verdict::cases::{CaseVerdict, Cause, Flaw, Reason, Ruling};
 use glomers_workloads::test_program::case_name;
@@ -21,7 +23,7 @@ use glomers_workloads::test_program::completion::Requests;
 
 use super::baselines::Baselines;
 use super::changes::FailedRun;
-use super::effects::{Anomaly, FaultedRun, examine, is_preparing};
+use super::effects::{Anomaly, FaultedRun, examine, has_embedded_application};
 use super::likeness::likeness;
 use super::reasoning::{ControlRuns, Disturbance, Experiment, Reaction, Situation, decide};
 use super::runs::{Abort, Change, Runs};
@@ -80,12 +82,7 @@ impl ControlRuns for Experiments<'_, '_> {
             follows_trouble: self.trouble().is_some(),
             retries: !replay.test_rules.habits.is_fragile && !has_given_up,
             is_repeated: self.failed.is_repeated(),
-            is_fixture: in_flight.is_some_and(|request| {
-                !replay.nodes.contains(&request.src)
-                    && (bypassed_stores(&replay.hosts(), &account.exchanges)
-                        .contains(&request.dest)
-                        || request.dest != request.src && is_preparing(account, case, request.at))
-            }),
+            is_fixture: in_flight.is_some_and(|request| may_be_fixture(request, replay, account)),
             has_failed_request: failure.has_failed_request(),
             may_be_honest: failure.may_be_honest(),
             lacks_message: failure.text.is_empty(),
@@ -177,11 +174,14 @@ impl<'a, 'r> Experiments<'a, 'r> {
             reason,
             Arrival | Lasting | Undecided | Continued | MaybeLeftovers | TimeSensitive | NoMessage
         );
-        if may_be_symptom
+        // A case may wait for the work that a worker has lost.
+        let is_in_background =
+            self.failed.replay.test_rules.aim.as_ref().is_some_and(|it| it.is_background);
+        if (may_be_symptom || is_in_background && self.failed.failure.hangs)
             && ruling.flaw != Some(Flaw::NoRestart)
             && let Some(anomaly) = self.anomaly()?
         {
-            if !is_wrong || anomaly.flaw == Some(Flaw::MaybeFixture) {
+            if !is_wrong {
                 (ruling.reason, ruling.flaw) = (Reason::Effect, anomaly.flaw);
             }
             ruling.cause = Some(Cause::Effect(anomaly.effect.clone()));
@@ -458,6 +458,20 @@ impl<'a, 'r> Experiments<'a, 'r> {
             Reaction::Different
         }
     }
+}
+
+/// Whether a request of the test's host may only prepare the data. A planned fault meets none.
+fn may_be_fixture(request: &Entry, plan: &Plan, run: &Account) -> bool {
+    let encloses = |own: &Exchange| {
+        own.request.dest == request.src
+            && own.request.at <= request.at
+            && own.reply.is_none_or(|reply| request.at < reply.sent_at)
+    };
+    let is_outside = plan.test_rules.aim.is_none()
+        && has_embedded_application(run)
+        && !run.exchanges.iter().any(encloses);
+    request.src.as_str() == TEST
+        && (is_outside || bypassed_stores(&plan.hosts(), &run.exchanges).contains(&request.dest))
 }
 
 /// A case in one execution of another run, which may need fewer attempts. A hook or a whole

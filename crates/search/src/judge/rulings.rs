@@ -15,6 +15,7 @@ use glomers_verdict::rulings::{is_open, with_acceptance};
 use glomers_workloads::test_program::case_name;
 
 use super::baselines::Baselines;
+use super::calls::Calls;
 use super::changes::FailedRun;
 use super::effects::{Anomaly, FaultedRun, examine};
 use super::experiments::{Experiments, KnownEffect};
@@ -57,11 +58,33 @@ pub(super) fn add_rulings(
             }
         }
     }
-    let mut decided = of_failures(&replay, &account, |failed| {
-        Experiments::new(failed, effect.clone(), recovery, baselines, runs).conclude()
+    let calls = match faults.first() {
+        Some(fault) => Calls::after(fault.period().start, plan, &account, baselines, runs)?,
+        None => None,
+    };
+    let right_data = check.as_ref().filter(|_| matches!(effect, KnownEffect::Harmless));
+    let by_calls = |failure: &CaseFailure| calls.as_ref()?.rule(failure, right_data);
+    let is_listed =
+        |it: &CaseFailure| by_calls(it).is_some_and(|it| it.reason == Reason::OtherError);
+    let mut decided = of_failures(&replay, &account, is_listed, |failed| {
+        if failed.failure.is_cut_short {
+            return Ok(Ruling {
+                flaw: Some(Flaw::ShortWait),
+                ..Ruling::new(failed.failure.id, Reason::Hangs)
+            });
+        }
+        if let Some(ruling) = by_calls(&failed.failure) {
+            return Ok(ruling);
+        }
+        let is_reported = calls.as_ref().is_some_and(|it| it.has_reported(&failed.failure));
+        let ruling =
+            Experiments::new(failed, effect.clone(), recovery, baselines, runs).conclude()?;
+        Ok(match ruling.reason {
+            Reason::Continued if is_reported => Ruling::new(ruling.failure, Reason::FailedRequest),
+            _ => ruling,
+        })
     })?;
     if let KnownEffect::Anomaly(anomaly) = &effect
-        && !anomaly.needs_symptom
         && !decided.iter().any(|(_, ruling)| matches!(ruling.cause, Some(Cause::Effect(_))))
     {
         decided.push(of_unasserted(anomaly, &account));
@@ -73,15 +96,18 @@ pub(super) fn add_rulings(
     Ok(check)
 }
 
-/// Each open failure with its ruling. Only those that are new get experiments.
+/// Each failure that is open or `is_listed`, with its ruling. Only those that are new get experiments.
 fn of_failures<'a>(
     replay: &'a Replay,
     account: &Arc<Account>,
+    is_listed: impl Fn(&CaseFailure) -> bool,
     mut examine: impl FnMut(FailedRun<'a>) -> Result<Ruling, ExecuteError>,
 ) -> Result<Vec<(CaseResult, Ruling)>, ExecuteError> {
     let cases = account.test.cases.iter();
     let all = cases.flat_map(|case| case.failures.iter().map(move |failure| (case, failure)));
-    let mut open = Vec::from_iter(all.filter(|(_, failure)| is_open(replay.plan(), failure)));
+    let mut open = Vec::from_iter(
+        all.filter(|(_, failure)| is_open(replay.plan(), failure) || is_listed(failure)),
+    );
     // The last try after the recovery says more than the earlier ones.
     open.sort_by_key(|(_, failure)| failure.is_retried);
 
@@ -123,14 +149,14 @@ fn of_failures<'a>(
 
 /// An effect that no assertion has seen becomes one more failure of its execution.
 fn of_unasserted(
-    Anomaly { effect, flaw, case, .. }: &Anomaly,
+    Anomaly { effect, flaw, case }: &Anomaly,
     account: &Account,
 ) -> (CaseResult, Ruling) {
     let operation = case.completion;
     let position = account.test.failures().filter(|other| other.id.operation == operation).count();
     let name = if case.is_shared && !case.has_failed() { case_name::WHOLE } else { &case.name };
     let ruling = Ruling {
-        flaw: flaw.filter(|flaw| *flaw != Flaw::MaybeFixture),
+        flaw: *flaw,
         cause: Some(Cause::Effect(effect.clone())),
         unseen_in: Some(name.to_owned()),
         ..Ruling::new(FailureId { operation, position }, Reason::Effect)

@@ -6,8 +6,9 @@ use glomers_check::Validity;
 use glomers_plan::Plan;
 use glomers_run::CheckedPlan;
 
-use crate::executor::{ExecuteError, Executor, Job};
-use crate::judge::{PROBE_SEED, Run};
+use super::rollbacks::run_without_faults;
+use crate::executor::{ExecuteError, Executor};
+use crate::judge::Run;
 
 /// The length of the test is rounded up to a multiple of this.
 const STEP_MS: u64 = 100;
@@ -42,19 +43,17 @@ pub fn baseline(
     };
 
     loop {
-        let checked =
-            CheckedPlan::new(plan.clone()).map_err(ExecuteError::from)?.with_seed(PROBE_SEED);
-        let run = executor.run(Job::new(&checked).with_history())?;
+        let run = run_without_faults(plan, executor)?;
         if run.conclusion.validity != Validity::Valid {
-            return Err(ProbeError::FailsWithoutFaults(Box::new(checked)));
+            return Err(ProbeError::FailsWithoutFaults(Box::new(run.plan)));
         }
 
-        let first = run.history.iter().find(|operation| operation.is_ok());
+        plan = Plan::clone(&run.plan);
+        let first = run.conclusion.facts.account.test.history.iter().find(|it| it.is_ok());
         let steps = first.map_or(0, |operation| operation.time_ns) / (STEP_MS * 1_000_000) + 1;
         let length = Duration::from_millis(steps * STEP_MS);
         let runs_twice = plan.operations.as_ref().is_some_and(|planned| planned.len() > 1);
         if length <= plan.time_limit || !runs_twice {
-            let run = Run { plan: checked, conclusion: run.conclusion, record: () };
             return Ok(Some((length, run)));
         }
         // The second execution had no time to start.

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use glomers_plan::PlannedHost;
 use glomers_plan::cluster_file::TEST;
 use glomers_protocol::NodeId;
+use glomers_protocol::text::list;
 use glomers_run::requests::bypass::bypassed_stores;
 use glomers_run::requests::{Entry, Exchange, PointKind};
 use glomers_run::test_host::CaseRun;
@@ -13,11 +14,12 @@ use glomers_wire::commit_name::is_commit;
 use glomers_wire::name;
 
 use super::points::causes_sync;
-use crate::service::survey::Point;
+use crate::service::survey::{Owner, Point};
 
 /// The commands of Redis and SQL that delete the data of all clients. They need not cause a sync,
 /// and a suite may send them only once, so the traffic has no other sign of them.
 const WIPES: [&str; 4] = ["DROP", "FLUSHALL", "FLUSHDB", "TRUNCATE"];
+const MAX_LISTED: usize = 5;
 
 /// The requests with which a suite resets data that all its executions share. They have the same
 /// values with every seed, so they don't name a schema or a key that belongs to one execution.
@@ -48,24 +50,38 @@ impl<'a> Flushes<'a> {
         let Entry { dest, name, .. } = certain.chain(likely).next()?;
         Some(format!("the test resets shared data in {dest} with {name:?}"))
     }
-
-    /// Removes the test's wipes. A hook may be the code under test, so it stays, as routine.
-    pub(crate) fn demote(&self, points: &mut Vec<Point>) {
-        points.retain(|point| !(is_test(&point.src) && is_wipe(&point.words)));
-        for point in points.iter_mut().filter(|point| is_test(&point.src)) {
-            point.context.is_routine |= self.hooks.iter().any(|it| it.has_name(&point.words));
-        }
-    }
 }
 
-/// Removes the test's requests to the stores of an application.
-pub(crate) fn remove_bypasses(
+/// Removes the test's own requests to the `stores` of the code under test. Returns a sentence on
+/// the files that have sent them.
+pub(crate) fn remove_own_requests(
     hosts: &[PlannedHost],
     baseline: &[Exchange],
+    stores: &BTreeSet<NodeId>,
     points: &mut Vec<Point>,
-) {
-    let stores = bypassed_stores(hosts, baseline);
-    points.retain(|point| !(is_test(&point.src) && stores.contains(&point.dest)));
+) -> Option<String> {
+    let is_of_project =
+        |it: &&Point| matches!(it.context.owner, Owner::Operation | Owner::Background);
+    let of_project = points.iter().filter(|point| is_test(&point.src)).filter(is_of_project);
+    // If only test code calls a store, that store is the subject.
+    let used = &BTreeSet::from_iter(of_project.map(|point| point.dest.clone())) & stores;
+    let bypassed = bypassed_stores(hosts, baseline);
+    let is_own = |point: &mut Point| {
+        is_test(&point.src)
+            && (is_wipe(&point.words)
+                || match point.context.owner {
+                    Owner::Test => {
+                        used.contains(&point.dest) && !name::is_route(&point.words)
+                            || bypassed.contains(&point.dest)
+                    }
+                    Owner::Unknown | Owner::Background => bypassed.contains(&point.dest),
+                    Owner::Operation => false,
+                })
+    };
+
+    let own = points.extract_if(.., is_own).filter(|point| point.context.owner == Owner::Test);
+    let files = BTreeSet::from_iter(own.filter_map(|point| point.context.test_file));
+    (!files.is_empty()).then(|| format!("the requests of test code: {}", list(files, MAX_LISTED)))
 }
 
 /// The first and the last write from the test to a store, if several cases all have the same one.

@@ -11,7 +11,7 @@ use glomers_wire::commit_name::is_commit;
 use glomers_wire::name;
 
 use super::trial::{Action, ERRORS_OF_LEAK, Pass, Trial};
-use crate::service::survey::{Context, Point, Survey};
+use crate::service::survey::{Context, Owner, Point, Survey};
 
 /// The order of the faults at one point, on the scale of the penalties for points.
 const RANKS: [usize; 8] = [0, 0, 1, 4, 8, 10, 12, 12];
@@ -33,11 +33,12 @@ struct Ranking<'a> {
     /// The hosts that the test calls.
     entrances: BTreeSet<&'a NodeId>,
     has_remote_application: bool,
-    has_embedded_application: bool,
+    /// Whether the marks or the stacks show any code of the project on the test's host.
+    has_owners: bool,
     /// Whether the test ends at its first failed request, and no check follows.
     is_fragile: bool,
     /// The writes that have their first fault.
-    covered: BTreeSet<(String, Option<String>)>,
+    covered: BTreeSet<(String, Option<String>, Owner)>,
 }
 
 /// Writes come first, and routine requests last. The first fault of a write is its lost reply,
@@ -129,7 +130,9 @@ impl<'a> Ranking<'a> {
             writing_work: writes.map(work_of).collect(),
             entrances: own.iter().map(|point| &point.dest).collect(),
             has_remote_application: !others.is_empty(),
-            has_embedded_application: own.iter().any(|point| point.context.is_serving),
+            has_owners: own
+                .iter()
+                .any(|it| matches!(it.context.owner, Owner::Operation | Owner::Background)),
             is_fragile,
             covered: BTreeSet::new(),
         }
@@ -143,15 +146,15 @@ impl<'a> Ranking<'a> {
 
         let is_write = self.survey.is_write(point);
         // The name of a commit has only the tables of its writes.
-        let write = (point.to_string(), point.context.after.clone());
+        let write = (point.to_string(), point.context.after.clone(), point.context.owner);
         let is_first = is_write && self.covered.insert(write);
         let leads_to_write = point.causes_sync && point.after_kill_of.is_none();
         if !is_first && (point.context.repetition > 0 || tests_built_in) {
             trial.pass = Pass::Last;
         } else if is_first {
             trial.pass = Pass::First;
-        } else if self.may_be_fixture(point) {
-            trial.pass = Pass::Rest;
+        } else if self.lacks_owner(point) {
+            trial.pass = Pass::Last;
         } else if is_write || leads_to_write || point.kind == PointKind::Sync {
             trial.pass = Pass::Likely;
         } else if is_lost_request && self.may_feed_write(point) {
@@ -173,19 +176,17 @@ impl<'a> Ranking<'a> {
             (ends_test && self.is_fragile, 8),
             (point.context.is_routine, 10),
             (point.after_kill_of.is_some(), 10),
-            (self.may_be_fixture(point), 10),
+            (self.lacks_owner(point), 10),
         ];
         let applicable = penalties.into_iter().filter(|(applies, _)| *applies);
         point.context.repetition + applicable.map(|(_, penalty)| penalty).sum::<usize>()
     }
 
-    /// An application in the test shares its host with migrations and fixtures. What it sends while
-    /// it answers no request is usually theirs, but may be the work of a background thread.
-    fn may_be_fixture(&self, point: &Point) -> bool {
-        self.has_embedded_application
-            && is_of_test(point)
-            && point.dest != point.src
-            && !point.context.is_serving
+    /// Whether a request to a store has no known owner, although others have.
+    fn lacks_owner(&self, point: &Point) -> bool {
+        self.has_owners
+            && point.context.owner == Owner::Unknown
+            && !is_to_application(self.survey, point)
     }
 
     /// If the sender ignores the error of such a read, it may write the wrong value.

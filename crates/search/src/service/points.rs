@@ -7,6 +7,7 @@ use glomers_plan::PlannedHost;
 use glomers_plan::cluster_file::TEST;
 use glomers_plan::hosts::role;
 use glomers_protocol::NodeId;
+use glomers_run::requests::sources::SendingCode;
 use glomers_run::requests::{Entry, PointKind};
 use glomers_run::test_host::{CaseRun, likely_case};
 use glomers_wire::commit_name::{SEPARATOR, is_commit};
@@ -14,7 +15,7 @@ use glomers_wire::name;
 use glomers_wire::statement::StatementDigest;
 use glomers_wire::transactions::Transactions;
 
-use crate::service::survey::{Context, Point};
+use crate::service::survey::{Context, Owner, Point};
 
 pub(crate) const MAX_POINTS: usize = 2_000;
 const MAX_OCCURRENCES: usize = 16;
@@ -99,11 +100,13 @@ pub(crate) fn points(
     let writes = BTreeSet::from_iter(writes.map(|&index| words_of(&entries[index])));
 
     // A direct call has no connection that could fail.
-    for index in executed.into_iter().filter(|&index| !entries[index].content.is_mark) {
+    for index in executed.into_iter().filter(|&index| entries[index].content.mark.is_none()) {
         let entry = &entries[index];
-        let within = enclosing[index].map(&words_of);
+        let sent_for = owner(entry, enclosing[index]);
+        let within = enclosing[index].filter(|_| sent_for == Owner::Operation).map(&words_of);
         let words = words_of(entry);
-        let mut context = Context::default();
+        let SendingCode { test_file, functions, .. } = entry.code.clone();
+        let mut context = Context { owner: sent_for, test_file, functions, ..Context::default() };
         let mut position = usize::MAX;
         if entry.kind == PointKind::Request {
             let is_synced = causes_sync(entries, index);
@@ -128,7 +131,7 @@ pub(crate) fn points(
         let route = within
             .clone()
             .filter(|it| !is_sync(entry) && (is_write || writing_routes.contains(it)));
-        let request = (entry.kind, roles, words.clone(), context.after.clone(), route);
+        let request = (entry.kind, roles, words.clone(), context.after.clone(), route, sent_for);
         context.within.clone_from(&within);
 
         // Outside the first execution's cases, only a new request is a point.
@@ -139,11 +142,11 @@ pub(crate) fn points(
             continue;
         }
 
-        let owner = match case.filter(|_| context.is_shared) {
-            Some(case) => Owner::Unknown(case.period.start, earlier % candidates.count()),
-            None => Owner::Known(context.case.clone()),
+        let case_key = match case.filter(|_| context.is_shared) {
+            Some(case) => CaseKey::Unknown(case.period.start, earlier % candidates.count()),
+            None => CaseKey::Known(context.case.clone()),
         };
-        let group = *known.entry((request, owner)).or_insert_with(|| {
+        let group = *known.entry((request, case_key)).or_insert_with(|| {
             groups.push(Group { words, context, indices: Vec::new(), last_position: 0 });
             groups.len() - 1
         });
@@ -166,11 +169,9 @@ fn choose(
     requests_beside: impl Fn(&Entry) -> usize,
 ) -> Vec<Point> {
     let mut chosen = Vec::new();
-    let case_count =
-        BTreeSet::from_iter(groups.iter().filter_map(|it| it.context.case.as_ref())).len();
     for mut same in repetitions {
         same.sort_unstable();
-        let is_fixture = case_count > MAX_CASES && same.len() >= case_count;
+
         let is_handshake = same.iter().all(|&group| {
             let Group { last_position, indices, .. } = &groups[group];
             *last_position < HANDSHAKE_REQUESTS
@@ -180,7 +181,7 @@ fn choose(
 
         for (repetition, &group) in same.iter().step_by(same.len().div_ceil(MAX_CASES)).enumerate()
         {
-            groups[group].context.is_routine = is_fixture || is_handshake;
+            groups[group].context.is_routine = is_handshake;
             groups[group].context.repetition = repetition;
             chosen.push((repetition, group));
         }
@@ -192,7 +193,7 @@ fn choose(
 
 /// The case of a request.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Owner {
+enum CaseKey {
     Known(Option<String>),
     /// Several cases share the period with this start. The occurrences of a request are dealt to as
     /// many groups, so that faults still meet different cases.
@@ -213,7 +214,6 @@ impl Group {
         self.indices.push(index);
         self.last_position = self.last_position.max(position);
         self.context.within.take_if(|known| Some(known.as_str()) != within);
-        self.context.is_serving |= within.is_some();
     }
 
     /// Some of its entries, each with the count of its trigger and its index. If any causes a sync,
@@ -277,6 +277,20 @@ impl Group {
             src,
             dest,
         }
+    }
+}
+
+/// `enclosing` is the operation during which the request is sent. A server in the test's process
+/// answers on a thread of its own, but a call has test code on its stack.
+fn owner(request: &Entry, enclosing: Option<&Entry>) -> Owner {
+    let SendingCode { has_test_code, functions, .. } = &request.code;
+    let has_project_code = !functions.is_empty();
+    match enclosing {
+        Some(call) if call.is_call() && has_project_code && !has_test_code => Owner::Background,
+        Some(_) => Owner::Operation,
+        None if has_project_code || request.src.as_str() != TEST => Owner::Background,
+        None if *has_test_code => Owner::Test,
+        None => Owner::Unknown,
     }
 }
 
@@ -357,7 +371,13 @@ impl Point {
         candidates.retain(|new| {
             covers(hosts, self, new) && (cases.is_empty() || new.context.case == *case)
         });
-        let distance = |new: &Self| (new.context.after != *after, new.context.within != *within);
+        let distance = |Self { context, .. }: &Self| {
+            (
+                context.after != *after,
+                context.owner != self.context.owner,
+                context.within != *within,
+            )
+        };
         let Self { src, dest, occurrences, context, .. } =
             candidates.into_iter().min_by_key(distance)?;
         let Context { after, within, writing_occurrence, .. } = context;

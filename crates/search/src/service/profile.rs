@@ -1,7 +1,7 @@
 //! How a test program behaves: which errors it expects, what it logs, and how it takes a lost
 //! request. A sweep and a regression test learn this alike, from the present version of the test.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use glomers_plan::test::{Habits, TestPlan};
@@ -27,6 +27,7 @@ pub(crate) struct TestProfile {
     /// In the order of the suite.
     pub(crate) cases: Vec<String>,
     pub(crate) habits: Habits,
+    rollbacks: BTreeMap<String, String>,
 }
 
 impl TestProfile {
@@ -34,8 +35,9 @@ impl TestProfile {
     pub(crate) fn learn(seed: &Plan, executor: &Executor<'_>) -> Result<Self, ProbeError> {
         let plan = Plan { test_rules: TestPlan::default(), time_limit: DOWNTIME, ..calm(seed) };
         let Some((_, run)) = baseline(&plan, executor)? else { return Ok(Self::default()) };
-        let baseline = run.conclusion;
-        let mut profile = Self::of(&baseline);
+        let Run { plan, conclusion: baseline, .. } = run;
+        let mut profile =
+            Self { rollbacks: plan.test_rules.rollbacks.clone(), ..Self::of(&baseline) };
         let losses = CheckedPlan::new(lost_requests(&profile.probe(&plan), &baseline));
         profile
             .add_losses(&Run::execute(losses.map_err(ExecuteError::from)?, executor)?.conclusion);
@@ -49,6 +51,7 @@ impl TestProfile {
             duration: duration(baseline),
             cases: distinct(names.filter(|name| *name != case_name::CHECK)),
             habits: expectations(&baseline.facts.account),
+            rollbacks: BTreeMap::new(),
         }
     }
 
@@ -70,7 +73,7 @@ impl TestProfile {
             seed: PROBE_SEED,
             time_limit: 2 * self.duration + DOWNTIME,
             nemesis_kill_storage: KillStorage::Kept,
-            test_rules: TestPlan::observing(self.habits.clone()),
+            test_rules: plan.test_rules.observing(self.habits.clone()),
             ..calm(plan)
         }
     }
@@ -78,6 +81,7 @@ impl TestProfile {
     /// The plan with these habits in place of what was learned earlier.
     pub(crate) fn applied_to(&self, mut plan: Plan) -> Plan {
         plan.test_rules.habits = self.habits.clone();
+        plan.test_rules.rollbacks = self.rollbacks.clone();
         plan
     }
 }
@@ -97,13 +101,14 @@ pub(crate) fn lost_requests(probe: &Plan, baseline: &Conclusion) -> Plan {
 }
 
 /// What might look like a failure, but also happens in this run without faults.
-pub(crate) fn expectations(Account { test, .. }: &Account) -> Habits {
+pub(crate) fn expectations(Account { test, exchanges, .. }: &Account) -> Habits {
     let hashes = test.cases.iter().flat_map(|case| case.traffic.errors.union(&case.log_entries));
     Habits {
         is_fragile: false,
         is_unplanned: test.is_unplanned,
         expected: hashes.copied().collect(),
         crashes: test.crashes,
+        requests: exchanges.len() as u64,
     }
 }
 

@@ -9,12 +9,13 @@ use glomers_run::CheckedPlan;
 use glomers_run::account::Account;
 use glomers_run::requests::Entry;
 
+use super::rollbacks::run_without_faults;
 use crate::executor::{ExecuteError, Executor};
-use crate::judge::{PROBE_SEED, Run};
+use crate::judge::Run;
 
 /// What to do about a suite that commits nothing.
 pub const COMMIT_ADVICE: &str = "If the tests roll back their transactions, choose ones that \
-    commit: Django's TransactionTestCase, pytest-django's `transaction=True`, Rails' \
+    commit, such as those with Rails' \
     `use_transactional_tests = false`, or Spring's tests without @Transactional.";
 
 /// The run of a suite without faults.
@@ -63,8 +64,7 @@ impl RehearsalEnd {
 /// If the plan has no test.
 pub fn rehearse(plan: &Plan, executor: &Executor<'_>) -> Result<Rehearsal, ExecuteError> {
     let plan = glomers_workloads::baseline(plan).expect("the plan has a test");
-    let plan = CheckedPlan::new(plan)?.with_seed(PROBE_SEED);
-    let Run { plan, conclusion, .. } = Run::execute(plan, executor)?;
+    let Run { plan, conclusion, .. } = run_without_faults(plan, executor)?;
     let account = &conclusion.facts.account;
 
     let completions = account.test.history.iter().filter(|it| it.is_client() && !it.is_invoke());

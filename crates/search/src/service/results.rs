@@ -25,7 +25,7 @@ pub(crate) fn case_results(facts: &Facts) -> Vec<CaseResult> {
     let mut seen = BTreeSet::new();
     results.retain(|it| {
         // What else a request makes a case report is a consequence of the first failure.
-        let is_traced = matches!(it.cause, Some(Cause::Request(_)));
+        let is_traced = matches!(it.cause, Some(Cause::Request(_) | Cause::Error(_)));
         let failure = (!is_traced).then(|| (it.reason, it.template()));
         seen.insert((it.case.clone(), it.cause.clone(), failure))
     });

@@ -3,8 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use glomers_plan::cluster_file::TEST;
+use glomers_plan::test::Aim;
 use glomers_protocol::NodeId;
 use glomers_run::requests::PointKind;
+use glomers_wire::commit_name::AFTER;
 use serde::{Deserialize, Serialize};
 
 /// What the seeds of a sweep are planned from.
@@ -40,6 +43,13 @@ pub struct Survey {
 }
 
 impl Survey {
+    /// Whether the test's host does work in the background. Only stacks tell its requests from those
+    /// of a concurrent call.
+    pub(crate) fn has_workers_in_test(&self) -> bool {
+        self.points
+            .iter()
+            .any(|it| it.src.as_str() == TEST && it.context.owner == Owner::Background)
+    }
     /// Whether a point is a request that its receiver syncs. Where no request causes a sync, any
     /// request to a host that calls no other may be a write.
     pub(crate) fn is_write(&self, point: &Point) -> bool {
@@ -79,6 +89,30 @@ impl Point {
     pub(crate) fn planned_occurrence(&self) -> usize {
         self.context.writing_occurrence.unwrap_or((self.occurrences.len() - 1) / 2)
     }
+
+    pub(crate) fn to_aim(&self) -> Aim {
+        let Context { after, functions, owner, .. } = &self.context;
+        let writes = after.iter().flat_map(|writes| [AFTER, writes]);
+        Aim {
+            request: [self.words.as_str()].into_iter().chain(writes).collect(),
+            functions: functions.clone(),
+            is_background: *owner != Owner::Operation,
+        }
+    }
+}
+
+/// On whose behalf a request is sent.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Owner {
+    /// The test's host sends it outside any operation, and its stack says nothing.
+    #[default]
+    Unknown,
+    /// Test code sends it, with no code of the project.
+    Test,
+    /// A request of the test, or a marked call.
+    Operation,
+    Background,
 }
 
 /// Where a point occurs.
@@ -97,12 +131,16 @@ pub(crate) struct Context {
     pub(crate) after: Option<String>,
     /// The test's request that the sender is answering, if all occurrences have the same one.
     pub(crate) within: Option<String>,
-    /// Whether the sender is answering any request of the test, in any occurrence.
     #[serde(default)]
-    pub(crate) is_serving: bool,
+    pub(crate) owner: Owner,
+    /// What the stack of its first occurrence has: a file of test code, and functions of the project.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) test_file: Option<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) functions: Vec<String>,
     /// The index of an occurrence that causes a sync.
     pub(crate) writing_occurrence: Option<usize>,
-    /// Whether it belongs to a handshake, or to a fixture that all cases have.
+    /// Whether it belongs to a handshake.
     pub(crate) is_routine: bool,
     /// Whether its case sleeps, as one does that waits for background work.
     #[serde(default)]

@@ -210,6 +210,7 @@ impl Trial {
             plan.test_rules.scope = scope(case);
         }
         plan.test_rules.ends_early = true;
+        plan.test_rules.aim = self.point.as_ref().map(Point::to_aim);
         plan.test_rules.has_outage = self.outage().is_some();
         if self.loses_retries && self.point.as_ref().is_some_and(|it| it.src.as_str() == TEST) {
             plan.test_rules.habits.is_fragile = true;

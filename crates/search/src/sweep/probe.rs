@@ -55,11 +55,16 @@ pub fn probe(plan: &Plan, limits: &Limits, executor: &Executor<'_>) -> Result<Su
     let may_stall = limits.stalls_ruled_out_by.is_none() || plan.has_fault(STALL);
     Ok(match baseline(plan, executor)? {
         _ if !HAS_SUPERVISOR => Subject::default(),
-        Some((length, run)) => Subject {
-            test_length: Some(length),
-            sample: Some(Sample::of(&run)),
-            ..survey::survey(plan, &run.conclusion, limits, restarts, executor)?
-        },
+        Some((length, run)) => {
+            let (mut plan, rollbacks) = (plan.clone(), run.plan.test_rules.rollbacks.clone());
+            plan.test_rules.rollbacks.clone_from(&rollbacks);
+            Subject {
+                test_length: Some(length),
+                rollbacks,
+                sample: Some(Sample::of(&run)),
+                ..survey::survey(&plan, &run.conclusion, limits, restarts, executor)?
+            }
+        }
         None if restarts || may_stall => {
             let mut subject = watch_workload(plan, restarts, executor)?;
             if limits.allows_episodes() {

@@ -9,7 +9,7 @@ mod text;
 use std::collections::{BTreeMap, BTreeSet};
 
 use glomers_check::{CompactSort, FindingKind, Validity};
-use glomers_data::Effect;
+use glomers_data::{Effect, Extent};
 use glomers_plan::cluster_file::accepted::Accepted;
 use glomers_text::Template;
 use glomers_verdict::cases::acceptance::Tracing;
@@ -23,7 +23,7 @@ use super::problems::Problem;
 /// A cause of failures that is wrong or needs review.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct CaseRow {
-    /// It follows from the cause alone. Empty in the files of earlier versions.
+    /// It follows from the cause in its lowest seed. Empty in the files of earlier versions.
     #[serde(default)]
     pub name: String,
     /// Wrong if any seed has proven that.
@@ -35,6 +35,9 @@ pub struct CaseRow {
     /// The writes that are repeated or missing only in other seeds.
     #[serde(default)]
     other_writes: Vec<String>,
+    /// The further operations that have the same defect.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    other_operations: Vec<String>,
     /// The cases that had it. Empty for the failure of a server.
     pub cases: Vec<String>,
     /// The whole message in its first seed. Empty if no assertion has seen the effect.
@@ -60,6 +63,18 @@ pub struct CaseRow {
     pub run: Option<String>,
 }
 
+/// What a row rests on, the strongest first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Evidence {
+    /// The data lacks a write, or has one twice.
+    WrongWrite,
+    CommonDefect,
+    WrongError,
+    OtherData,
+    Assertion,
+    Unseen,
+}
+
 fn of_servers(results: &[SeedResult]) -> impl Iterator<Item = CaseRow> {
     let mut rows = BTreeMap::new();
     for result in results {
@@ -70,6 +85,7 @@ fn of_servers(results: &[SeedResult]) -> impl Iterator<Item = CaseRow> {
                 verdict: CaseVerdict::Wrong,
                 cause: None,
                 other_writes: Vec::new(),
+                other_operations: Vec::new(),
                 cases: Vec::new(),
                 message: problem.sentence.clone(),
                 template: None,
@@ -117,12 +133,14 @@ impl CaseRow {
         result.counts().then(|| (result.reason.verdict(), name()))
     }
 
-    /// The wrong rows of the cases, those to review, and then the failures of servers.
+    /// The rows of the cases, those with the best evidence first, and then the failures of servers.
     pub fn of(results: &[SeedResult]) -> Vec<Self> {
         let groups = grouping::group(results).into_iter();
         let mut rows = Vec::from_iter(groups.map(|(identity, all)| Self::new(&identity, all)));
         rows.extend(of_servers(results));
-        rows.compact_sort_by_key(|row| (row.is_of_server(), row.verdict, row.seeds[0]));
+        rows.compact_sort_by_key(|row| {
+            (row.is_of_server(), row.verdict, row.evidence(), row.seeds[0])
+        });
         rows
     }
 
@@ -135,7 +153,10 @@ impl CaseRow {
         let hint = seed.hint.as_deref().filter(|_| verdict == CaseVerdict::Wrong);
 
         let effects = Vec::from_iter(all.iter().filter_map(|it| it.result.effect()));
-        let mut writes = distinct(effects.iter().flat_map(|effect| effect.wrong_writes()));
+        let (own, others): (Vec<&Effect>, Vec<_>) =
+            effects.iter().partition(|it| it.operation == effects[0].operation);
+        let other_operations = distinct(others.iter().map(|effect| effect.operation.clone()));
+        let mut writes = distinct(own.iter().flat_map(|effect| effect.wrong_writes()));
         writes.retain(|name| !effects[0].wrong_writes().any(|shown| shown == *name));
 
         let mut seen = BTreeSet::from([&all[0].template]);
@@ -147,6 +168,7 @@ impl CaseRow {
             verdict,
             cause: all.iter().find_map(|it| it.result.cause.clone()),
             other_writes: writes.into_iter().map(str::to_owned).collect(),
+            other_operations,
             cases: distinct(all.iter().map(|it| it.result.case.clone())),
             message: if has_details { &seed.sentence } else { result.text() }.to_owned(),
             template: Some(all[0].template.clone()),
@@ -157,6 +179,19 @@ impl CaseRow {
             seeds: distinct([seed.seed].into_iter().chain(seeds)),
             entries: entries(&all),
             run: None,
+        }
+    }
+
+    fn evidence(&self) -> Evidence {
+        match &self.cause {
+            Some(Cause::Effect(effect)) if effect.extent == Extent::Unseen => Evidence::Unseen,
+            Some(Cause::Effect(effect)) if effect.site.common_defect.is_some() => {
+                Evidence::CommonDefect
+            }
+            Some(Cause::Effect(effect)) if effect.extent == Extent::Other => Evidence::OtherData,
+            Some(Cause::Effect(_)) => Evidence::WrongWrite,
+            Some(Cause::Error(_)) => Evidence::WrongError,
+            Some(Cause::Request(_)) | None => Evidence::Assertion,
         }
     }
 
@@ -189,7 +224,7 @@ impl CaseRow {
     }
 }
 
-/// One entry for the cause, and one for the planned faults that had only its message.
+/// One entry for the cause in each operation, and one for the planned faults that had only its message.
 fn entries(all: &[Occurrence<'_>]) -> Vec<Accepted> {
     let has_cause = all.iter().any(|it| it.result.cause.is_some());
     let (unexplained, explained): (Vec<_>, Vec<_>) = all.iter().partition(|it| {
@@ -200,7 +235,13 @@ fn entries(all: &[Occurrence<'_>]) -> Vec<Accepted> {
         let failures = Vec::from_iter(part.iter().map(|it| (it.result, &it.template)));
         Some(acceptance::entry_for(&failures, verdict))
     };
-    [explained, unexplained].into_iter().filter_map(entry).collect()
+    let effect_of = |it: &Occurrence<'_>| it.result.effect().map(Identity::of_effect);
+    let first = all.iter().find_map(effect_of);
+    let mut parts = BTreeMap::<_, Vec<_>>::new();
+    for occurrence in explained {
+        parts.entry(effect_of(occurrence).or(first.clone())).or_default().push(occurrence);
+    }
+    parts.into_values().chain([unexplained]).filter_map(entry).collect()
 }
 
 /// The first of each set of equal items, in their order.

@@ -52,6 +52,7 @@ impl Setup {
             fit_to_test(&mut base, length, &limits);
             base.test_rules.is_lenient = true;
             base.test_rules.habits.add(&subject.habits);
+            base.test_rules.rollbacks.clone_from(&subject.rollbacks);
         }
         if let Some(survey) = subject.survey.as_ref().filter(|_| limits.swarm.clients) {
             base.test_rules.overlap = Some(survey.duration);

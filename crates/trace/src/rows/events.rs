@@ -169,7 +169,10 @@ impl<'a> Events<'a> {
         self.requests.take_if(|_| data.len() as u64 != total);
         if let Some(requests) = &mut self.requests {
             let (time, connection) = (first.position.world_time, Some((connection.number, from)));
-            requests.annotate(&mut row, &Payload { time, src, dest, connection, data: &data });
+            requests.annotate(
+                &mut row,
+                &Payload { time, src, dest, connection, data: &data, stack: &[] },
+            );
         }
         row
     }

@@ -9,6 +9,7 @@ use glomers_plan::cluster_file::definition::TestOptions;
 use glomers_run::test_host::Assertion;
 use glomers_text::Template;
 use glomers_text::similarity::signature;
+use glomers_wire::mark::is_call;
 use glomers_workloads::test_program::case_name;
 
 use super::{CaseResult, CaseVerdict, Cause, Reason};
@@ -44,6 +45,7 @@ pub fn entry_for(failures: &[(&CaseResult, &Template)], verdict: CaseVerdict) ->
         match (&result.cause, &result.assertion) {
             (Some(Cause::Effect(effect)), _) => add_effect(&mut entry, effect),
             (Some(Cause::Request(name)), _) => entry.request = Some(name.clone()),
+            (Some(Cause::Error(error)), _) => entry.error = Some(error.clone()),
             (None, None) => entry.message = Some(signature(&result.message)),
             (None, Some(_)) => {}
         }
@@ -60,7 +62,10 @@ fn add_effect(entry: &mut Accepted, effect: &Effect) {
         is_acknowledged: effect.breaks_promise(),
         data: BTreeSet::new(),
         writes: BTreeSet::new(),
+        requests: BTreeSet::new(),
     });
+    let is_general = effect.is_of_whole_operation() && effect.site.common_defect.is_none();
+    accepted.requests.extend(effect.site.request.clone().filter(|_| is_general));
     accepted.data.extend(effect.names());
     if effect.differences.is_empty() {
         accepted.writes.extend(effect.wrong_writes().map(str::to_owned));
@@ -115,8 +120,11 @@ pub fn covers(
         (Some(Cause::Request(name)), _) => {
             entry.request.as_ref() == Some(name) && has_assertion(entry, result)
         }
-        (None, Tracing::Done) if entry.effect.is_some() || entry.request.is_some() => false,
-        (None, _) => has_case(entry, result) && has_assertion(entry, result),
+        (Some(Cause::Error(error)), _) if entry.error.is_some() => {
+            entry.error.as_ref() == Some(error)
+        }
+        (_, Tracing::Done) if entry.has_cause() => false,
+        _ => has_case(entry, result) && has_assertion(entry, result),
     }
 }
 
@@ -131,22 +139,28 @@ fn has_assertion(entry: &Accepted, result: &CaseResult) -> bool {
 }
 
 fn covers_effect(entry: &AcceptedEffect, effect: &Effect) -> bool {
-    let is_same_outcome = (&entry.operation, entry.extent, entry.is_acknowledged)
-        == (&effect.operation, effect.extent, effect.breaks_promise());
+    let is_same_kind =
+        (entry.extent, entry.is_acknowledged) == (effect.extent, effect.breaks_promise());
+    let is_same_request =
+        effect.site.request.as_ref().is_some_and(|it| entry.requests.contains(it));
+    let is_same_outcome = is_same_kind && (entry.operation == effect.operation || is_same_request);
+    // Earlier versions named the effect of a worker or a direct call after its write.
+    let is_named_after_write = (entry.extent == Extent::Twice) == (effect.extent == Extent::Twice)
+        && effect
+            .wrong_writes()
+            .any(|name| name.starts_with(entry.operation.trim_end_matches('*')));
     if !entry.data.is_empty() {
         let is_listed = |name: &str| entry.data.iter().any(|it| data_name::matches(name, it));
-        return is_same_outcome
+        let is_of_call = is_named_after_write
+            && is_call(&effect.operation)
+            && entry.is_acknowledged == effect.breaks_promise();
+        return (is_same_outcome || is_of_call)
             && !effect.differences.is_empty()
             && effect.names().all(|name| is_listed(&name));
     }
 
-    // Earlier versions saw only commits, and named the effect of a worker or a library after
-    // its write.
-    let is_of_write = !entry.is_acknowledged
-        && (entry.extent == Extent::Twice) == (effect.extent == Extent::Twice)
-        && effect
-            .wrong_writes()
-            .any(|name| name.starts_with(entry.operation.trim_end_matches('*')));
+    // Still earlier ones saw only commits.
+    let is_of_write = is_named_after_write && !entry.is_acknowledged;
     (is_same_outcome || is_of_write && !effect.differences.is_empty())
         && effect.wrong_writes().next().is_some()
         && effect.wrong_writes().all(|name| has_write(entry, name))

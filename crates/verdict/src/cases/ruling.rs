@@ -14,13 +14,15 @@ pub enum Cause {
     /// data is known, it is as without faults.
     Request(String),
     Effect(Effect),
+    /// A call has failed with this error after a lost request.
+    Error(String),
 }
 
 impl Cause {
     pub fn effect(&self) -> Option<&Effect> {
         match self {
             Self::Effect(effect) => Some(effect),
-            Self::Request(_) => None,
+            Self::Request(_) | Self::Error(_) => None,
         }
     }
 }
@@ -47,6 +49,7 @@ pub enum Reason {
     /// Only stored runs have it, in place of `Undecided`.
     InVain,
     Continued,
+    OtherError,
     Hangs,
     Crash,
     MaybeLeftovers,
@@ -57,6 +60,7 @@ pub enum Reason {
     Overlap,
     Accepted,
     FailedRequest,
+    RightData,
     Late,
     Delayed,
     Leftovers,
@@ -95,7 +99,7 @@ impl Reason {
             Self::Lasting => {
                 (Wrong, "The case gets this result even if it asks after the recovery.")
             }
-            Self::Stuck => (Wrong, "Its requests keep failing, even long after the fault."),
+            Self::Stuck => (Wrong, "It keeps failing or waiting, even long after the fault."),
             Self::NeedsRestart => {
                 (Wrong, "The case fails after the recovery, until all hosts are restarted.")
             }
@@ -118,6 +122,11 @@ impl Reason {
                 Review,
                 "The case went on after a failed request, and failed later. Does the test or a \
                  library ignore that error?",
+            ),
+            Self::OtherError => (
+                Review,
+                "A request was lost, but the call's error is not about its connection. Is a failed \
+                 request taken for a result?",
             ),
             Self::Hangs => {
                 (Review, "The test still waited long after the fault. Is a timeout missing?")
@@ -154,6 +163,9 @@ impl Reason {
             ),
             Self::Accepted => (Accepted, "This failure is accepted."),
             Self::FailedRequest => (Interrupted, "The case ended at a request that failed."),
+            Self::RightData => {
+                (Interrupted, "The fault changed only the result of a call. The data is right.")
+            }
             Self::Late => (Interrupted, "The case passes if it waits for the recovery."),
             Self::Delayed => (Interrupted, "The case also fails like this if it is only delayed."),
             Self::Leftovers => {
@@ -174,8 +186,8 @@ pub enum Flaw {
     Disturbed,
     NoRestart,
     ShortWait,
-    MaybeFixture,
     /// Only stored results have these.
+    MaybeFixture,
     StateFailed,
     StateTooLarge,
     StateConstant,
@@ -196,8 +208,8 @@ impl Flaw {
                  `faults` allow no kill."
             }
             Self::ShortWait => {
-                "The application runs in the test, which stops waiting for it too soon. \
-                 It may repair the data later."
+                "A timeout of the test or a busy poller cut the wait short. The service may repair \
+                 the data later."
             }
             Self::StateFailed => "This is only a suspicion, because `state` has failed or waited.",
             Self::StateTooLarge => {

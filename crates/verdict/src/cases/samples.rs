@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use glomers_data::{Effect, Extent, Write, WriteOutcome};
+use glomers_data::{Effect, Extent, Site, Write, WriteOutcome};
 use glomers_run::test_host::Assertion;
 
 use super::{CaseResult, Cause, Reason};
@@ -28,6 +28,7 @@ pub fn half_done(case: &str, message: &str, missing: &[&str]) -> CaseResult {
         writes: [Write::new("debit", WriteOutcome::Committed)].into_iter().chain(missing).collect(),
         differences: Vec::new(),
         remains: Vec::new(),
+        site: Site::default(),
     };
     CaseResult { cause: Some(Cause::Effect(effect)), ..failure(case, message) }
 }

@@ -72,6 +72,7 @@ impl Stack<'_> {
             dest: &machines[to].name,
             connection: None,
             data: &packet.bytes,
+            stack: sender,
         });
         let datagram = Datagram::new(
             self.transport.datagrams.next_number,

@@ -146,6 +146,7 @@ impl Stack<'_> {
             dest: stream.connection.host(from.peer()),
             connection: Some((stream.connection.number, from)),
             data: &data,
+            stack: sender,
         });
         if stream.connection.is_loopback() {
             return self.send(stream, from, Payload::Data(data));

@@ -351,7 +351,7 @@ impl World {
             self.network.delivered(now, arrival, body, &mut self.records);
         });
         written.expect("memory takes whatever is written");
-        if self.records.wants_stacks()
+        if self.records.wants_stacks(now)
             && let Some(process) = stepped.process_mut()
         {
             process.read_stacks();

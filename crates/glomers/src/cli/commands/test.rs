@@ -106,8 +106,9 @@ impl TestArguments {
         }
         let plan = match baseline(&plan, &settings.executor(NonZero::new(1))) {
             Ok(None) => plan,
-            Ok(Some((length, _))) => {
+            Ok(Some((length, run))) => {
                 let mut plan = plan.into_plan();
+                plan.test_rules.rollbacks.clone_from(&run.plan.test_rules.rollbacks);
                 fit_to_test(&mut plan, length, &limits::of_options(&|name| sources.has(name)));
                 CheckedPlan::new(plan)?
             }

@@ -8,6 +8,8 @@ use glomers_launcher::CASE;
 use glomers_plan::cluster_file::definition::MIGRATE;
 use glomers_plan::cluster_file::template::escape_placeholders;
 use glomers_plan::document::{Item, Mistake, advice};
+use glomers_plan::project::project_root;
+use glomers_run::requests::sources::{DEPENDENCIES, test_code_pattern};
 use glomers_world::behind_shim;
 use toml::Table;
 use toml::de::DeTable;
@@ -43,9 +45,10 @@ impl Expander<'_> {
             keys.remove(MIGRATE);
         }
 
-        let files =
-            runner.files().map(|(name, text)| (name.into(), escape_placeholders(text).into()));
-        keys.insert("files".into(), Table::from_iter(files).into());
+        keys.insert("files".into(), table_of_files(runner.files()).into());
+        if runner.marks_calls {
+            self.describe_sources(test, &directory, &mut keys)?;
+        }
         set_search_path(&mut keys, folders);
         for name in &runner.inherits {
             if let Ok(value) = env::var(name) {
@@ -57,6 +60,38 @@ impl Expander<'_> {
             set_variable(&mut keys, BUILD_FOLDER, &format!(".glomers/{stem}"));
         }
         Ok(keys)
+    }
+
+    /// The keys that the runner adds to each of the project's own hosts.
+    pub(super) fn keys_of_servers(&self, runner: &Item<'_>) -> Option<Table> {
+        let runner = runners::named(self.string(runner).ok()?).filter(|_| self.is_isolated)?;
+        let files = Some(table_of_files(runner.files_of_servers())).filter(|it| !it.is_empty())?;
+        Some(Table::from_iter([("files".to_owned(), files.into())]))
+    }
+
+    /// Tells the runner's files what is test code. The files that `tests` names always are.
+    fn describe_sources(
+        &self,
+        test: &DeTable<'_>,
+        directory: &Path,
+        keys: &mut Table,
+    ) -> Result<(), Mistake> {
+        let directory = directory.canonicalize().unwrap_or_else(|_| directory.to_owned());
+        let tests = self.words(test.get("tests"))?;
+        let files =
+            tests.iter().map(|item| directory.join(split_case(item).0)).filter(|it| it.is_file());
+        let mut listed = Vec::from_iter(files.map(|file| paths::relative(self.here, &file)));
+        keys.insert("test-code".into(), listed.clone().into());
+
+        listed.extend(self.words(test.get("test-code"))?);
+        set_variable(
+            keys,
+            "GLOMERS_PROJECT",
+            &paths::relative(&directory, project_root(self.here)),
+        );
+        set_variable(keys, "GLOMERS_TEST_CODE", &test_code_pattern(self.here, &listed));
+        set_variable(keys, "GLOMERS_DEPENDENCIES", DEPENDENCIES);
+        Ok(())
     }
 
     fn commands(&self, runner: &Runner, test: &DeTable<'_>) -> Result<Table, Mistake> {
@@ -86,6 +121,10 @@ impl Expander<'_> {
         }
         Ok(commands)
     }
+}
+
+fn table_of_files<'a>(files: impl Iterator<Item = (&'a str, &'a str)>) -> Table {
+    files.map(|(name, text)| (name.to_owned(), escape_placeholders(text).into())).collect()
 }
 
 /// The folders in which a runner's programs are to be found first.

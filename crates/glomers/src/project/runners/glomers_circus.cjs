@@ -2,7 +2,8 @@
 "use strict";
 
 const fs = require("node:fs");
-const { selects } = require("./glomers_selection.cjs");
+const { prepare } = require("./glomers_marks.cjs");
+const { announceFailure, selects } = require("./glomers_selection.cjs");
 
 const caseDescriptor = process.env.GLOMERS_CASE_DESCRIPTOR;
 /** @type {string | undefined} */
@@ -57,7 +58,13 @@ module.exports = (environment, file) => {
   const handle = environment.handleTestEvent?.bind(environment);
   environment.handleTestEvent = (event, state) => {
     if (event.name === "run_start") {
-      skipUnselected(state.rootDescribeBlock, file, []);
+      return prepare().then(() => {
+        skipUnselected(state.rootDescribeBlock, file, []);
+        return handle?.(event, state);
+      });
+    }
+    if (event.name === "test_fn_failure") {
+      announceFailure();
     }
     return handle?.(event, state);
   };

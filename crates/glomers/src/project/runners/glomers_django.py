@@ -1,4 +1,4 @@
-"""Extends a Django project's test runner: it prints TAP, and marks the calls of the test client."""
+"""Extends a Django project's test runner: it prints TAP, and marks the calls of the project."""
 
 from __future__ import annotations
 
@@ -10,8 +10,11 @@ import unittest
 from collections.abc import Iterator
 from typing import Any
 
+import glomers_calls
 from django.conf import settings
+from django.test import TestCase
 from django.test.utils import get_runner
+from glomers_commits import begin_case
 from glomers_marks import patch_clients
 
 
@@ -77,6 +80,7 @@ class TapResult(unittest.TextTestResult):
         lines = "".join(traceback.format_exception_only(error[0], error[1])).splitlines()
         if not self.messages:
             self.calls = stack(error)
+            emit("[glomers] a case has failed")
         if self.messages is None:
             self.report(test, lines, "")
         else:
@@ -92,6 +96,19 @@ class TapResult(unittest.TextTestResult):
             emit(f"ok {self.count} - {title(test)}{directive}")
 
 
+def announce_cases() -> None:
+    """A case enters its transaction before the result learns of it."""
+    call = TestCase.__call__
+
+    def announced(case: unittest.TestCase, *arguments: Any, **options: Any) -> Any:
+        begin_case(case.id())
+        return call(case, *arguments, **options)
+
+    TestCase.__call__ = announced
+
+
+announce_cases()
+glomers_calls.install()
 Base: Any = get_runner(settings)
 
 

@@ -1,4 +1,4 @@
-"""Marks each call of a test client as an operation.
+"""Sends marks, and marks each call of a test client as an operation.
 
 A mark is an exchange of HTTP that the process has with itself: the request before the call, and the
 reply after it. Glomers can hold the test at either, as it does for a real server in the test.
@@ -12,13 +12,22 @@ import functools
 import sys
 import threading
 from collections.abc import Callable
-from contextlib import closing
-from socket import socket  # A mock of the network would replace the module's attribute later.
+from contextlib import closing, suppress
+from socket import socket, timeout  # A mock of the network would replace the module's attribute later.
 from typing import Any
 from urllib.parse import quote
 
+MAX_ERROR_BYTES = 2_000
+# A mark arrives within this time, unless it is withheld.
+ARRIVAL_SECONDS = 0.001
+
 _is_marking = contextvars.ContextVar("is_marking", default=False)
 _lock = threading.Lock()
+
+
+def is_marking() -> bool:
+    """Whether the current code runs within a mark, or in a task that was started there."""
+    return _is_marking.get()
 
 
 @functools.cache
@@ -40,7 +49,9 @@ class Mark:
         self.token = _is_marking.set(True)
 
     def close(self) -> None:
-        _is_marking.reset(self.token)
+        # The garbage collector closes an abandoned coroutine in another context.
+        with suppress(ValueError):
+            _is_marking.reset(self.token)
         self.client.close()
         self.server.close()
 
@@ -49,23 +60,28 @@ class Mark:
         self.client.sendall(self.request)
         return self.server
 
-    def end(self, status: int) -> socket:
+    def end(self, status: int, error: str = "") -> socket:
         """Returns the socket to wait for."""
-        self.server.sendall(f"HTTP/1.1 {status} \r\nContent-Length: 0\r\n\r\n".encode())
+        body = error.encode(errors="replace")[:MAX_ERROR_BYTES]
+        self.server.sendall(f"HTTP/1.1 {status} \r\nContent-Length: {len(body)}\r\n\r\n".encode() + body)
         return self.client
 
 
-def _wait(end: socket) -> None:
+def wait(end: socket) -> None:
     end.settimeout(None)
     end.recv(1 << 16)
 
 
-async def _wait_in_loop(end: socket) -> None:
-    """The application's other tasks must go on while the test is held."""
+async def wait_in_loop(end: socket) -> None:
+    """The application's other tasks go on only if the test is held, so a mark reorders none."""
+    end.settimeout(ARRIVAL_SECONDS)
+    with suppress(timeout):
+        end.recv(1 << 16)
+        return
     try:
         loop = asyncio.get_running_loop()
     except RuntimeError:
-        _wait(end)
+        wait(end)
     else:
         end.setblocking(False)
         await loop.sock_recv(end, 1 << 16)
@@ -86,17 +102,17 @@ def _method_and_path(request: Any) -> tuple[str, bytes]:
 def _of_wsgi(call: Callable[..., Any]) -> Callable[..., Any]:
     @functools.wraps(call)
     def marked(self: Any, request: Any, *arguments: Any, **options: Any) -> Any:
-        if _is_marking.get():
+        if is_marking():
             return call(self, request, *arguments, **options)
         with closing(Mark(*_method_and_path(request))) as mark:
-            _wait(mark.begin())
+            wait(mark.begin())
             status = 500
             try:
                 response = call(self, request, *arguments, **options)
                 status = _status(response)
                 return response
             finally:
-                _wait(mark.end(status))
+                wait(mark.end(status))
 
     return marked
 
@@ -104,18 +120,18 @@ def _of_wsgi(call: Callable[..., Any]) -> Callable[..., Any]:
 def _of_async_django(call: Callable[..., Any]) -> Callable[..., Any]:
     @functools.wraps(call)
     async def marked(self: Any, scope: Any) -> Any:
-        if _is_marking.get():
+        if is_marking():
             return await call(self, scope)
         # This client encodes its path as WSGI does.
         with closing(Mark(scope["method"], scope["path"].encode("latin-1", "replace"))) as mark:
-            await _wait_in_loop(mark.begin())
+            await wait_in_loop(mark.begin())
             status = 500
             try:
                 response = await call(self, scope)
                 status = _status(response)
                 return response
             finally:
-                await _wait_in_loop(mark.end(status))
+                await wait_in_loop(mark.end(status))
 
     return marked
 
@@ -133,7 +149,7 @@ class _MarkedApplication:
         return getattr(self.__wrapped__, name)
 
     async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
-        if scope["type"] != "http" or _is_marking.get():
+        if scope["type"] != "http" or is_marking():
             await self.__wrapped__(scope, receive, send)
             return
         announced = status = 500
@@ -147,11 +163,11 @@ class _MarkedApplication:
             await send(message)
 
         with closing(Mark(scope["method"], scope["path"].encode(errors="replace"))) as mark:
-            await _wait_in_loop(mark.begin())
+            await wait_in_loop(mark.begin())
             try:
                 await self.__wrapped__(scope, receive, observe)
             finally:
-                await _wait_in_loop(mark.end(status))
+                await wait_in_loop(mark.end(status))
 
 
 def _of_transport(call: Callable[..., Any]) -> Callable[..., Any]:

@@ -3,11 +3,13 @@
 # `glomers_minitest.rb ITEM… -- OPTION…` runs each selected case of Minitest once, and prints TAP. An
 # item is a file, a folder, or `FILE::CLASS#METHOD`.
 
+require_relative "glomers_marks"
 require_relative "glomers_tap"
 
 # Plugins replace the list of reporters, so this extends the list itself.
 module GlomersReporter
   def prerecord(klass, name)
+    GlomersMarks.patch_clients
     GlomersTap.start("#{klass.name}##{name}")
     super
   end
@@ -60,6 +62,14 @@ module GlomersSelection
   end
 end
 
+# The teardown of a failed case is no part of its failure.
+module GlomersTeardown
+  def before_teardown
+    GlomersTap.announce_failure unless failures.empty? || skipped?
+    super
+  end
+end
+
 # The plugin minitest-retry asks for this number after a failure.
 module GlomersWithoutRetries
   def retry_count
@@ -84,5 +94,6 @@ GlomersSelection.names.each do |name|
   abort "Error: `tests` has #{name.inspect}, but there is no such case" unless GlomersSelection.exists?(name)
 end
 Minitest::Test.singleton_class.prepend(GlomersSelection)
+Minitest::Test.prepend(GlomersTeardown)
 Minitest::Retry.singleton_class.prepend(GlomersWithoutRetries) if defined?(Minitest::Retry)
 Minitest::CompositeReporter.prepend(GlomersReporter)

@@ -2,6 +2,7 @@
 "use strict";
 
 const path = require("node:path");
+const { prepare } = require("./glomers_marks.cjs");
 const { reportMissing, selects } = require("./glomers_selection.cjs");
 
 /** `--grep` would conflict with the options `fgrep` and `invert` of a configuration. */
@@ -30,8 +31,13 @@ function isInTests(test) {
   return selects(file, test.titlePath(), matches);
 }
 
+if (process.env.GLOMERS_TEST_CODE) {
+  require("./glomers_calls.cjs").markImports();
+}
+
 /** @this {import("mocha").Runner} */
-exports.mochaGlobalSetup = function () {
+exports.mochaGlobalSetup = async function () {
+  await prepare();
   prune(this.suite);
   this.total = this.grepTotal(this.suite);
 

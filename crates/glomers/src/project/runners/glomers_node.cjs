@@ -3,7 +3,7 @@
 "use strict";
 
 const { createHook } = require("node:async_hooks");
-const { describeMissing, isIn, itemsOf, namedItems } = require("./glomers_selection.cjs");
+const { announceFailure, describeMissing, isIn, itemsOf, namedItems } = require("./glomers_selection.cjs");
 
 const SEPARATOR = " > ";
 const FILE = process.argv[1] ?? "";
@@ -79,9 +79,22 @@ function expectCases(items) {
   });
 }
 
+function announceFailures() {
+  beforeEachStart((test) => {
+    const { fail } = test;
+    test.fail = function (error) {
+      if (!this.error && error?.failureType === "testCodeFailure") {
+        announceFailure();
+      }
+      return fail.call(this, error);
+    };
+  });
+}
+
 // Each file has a process of its own. The processes that a test starts also load this file.
 if (process.env.NODE_TEST_CONTEXT && !process.env.GLOMERS_IS_IN_TEST) {
   process.env.GLOMERS_IS_IN_TEST = "1";
+  announceFailures();
   const { GLOMERS_GROUP: group, GLOMERS_CASE: title } = process.env;
   const own = namedItems.filter((item) => isIn(item, FILE));
   if (title !== undefined) {

@@ -1,15 +1,19 @@
-"""Makes pytest run each case once and in its own process, and marks the calls of test clients."""
+"""Makes pytest run each case once and in its own process, and marks its calls of the project."""
 
 from __future__ import annotations
 
 import gc
+import importlib
 import inspect
 import os
 import sys
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
+import glomers_calls
 import pytest
+from _pytest.assertion.rewrite import AssertionRewritingHook, rewrite_asserts
 from _pytest.junitxml import bin_xml_escape, mangle_test_address
 from glomers_marks import patch_clients
 
@@ -24,11 +28,33 @@ REMEMBERING_PLUGINS = ("lfplugin", "nfplugin")
 # It has the name of the only case to run. This module is loaded before pytest captures it.
 STDIN = os.dup(0) if "--glomers-case" in sys.argv else None
 
+STDOUT = os.dup(1)
+
 # While the project is imported, CPython's garbage collector would scan its modules many times.
 # A threshold of zero suspends it until the cases are collected.
 THRESHOLDS = gc.get_threshold() if hasattr(gc, "freeze") else None
 if THRESHOLDS:
     gc.set_threshold(0)
+
+
+def mark_calls() -> None:
+    """pytest compiles the modules of tests itself. Their marks are added last, so no message has them."""
+    execute = AssertionRewritingHook.exec_module
+
+    def execute_marked(hook: Any, module: Any) -> None:
+        path = module.__spec__.origin
+        if not glomers_calls.is_test_code(path):
+            return execute(hook, module)
+        tree, source = glomers_calls.parse(path)
+        rewrite_asserts(tree, source, path, hook.config)
+        hook._rewritten_names[module.__name__] = Path(path)
+        return exec(glomers_calls.compile_test_code(tree, path), vars(module))  # noqa: S102
+
+    AssertionRewritingHook.exec_module = execute_marked  # type: ignore[method-assign,assignment]
+    glomers_calls.install()
+
+
+mark_calls()
 
 
 def pytest_addoption(parser: Any) -> None:
@@ -109,10 +135,17 @@ def needs_database(item: Any) -> bool:
 
 
 @pytest.hookimpl(tryfirst=True)
-def pytest_runtest_setup() -> None:
+def pytest_runtest_setup(item: Any) -> None:
+    if "django.apps" in sys.modules and sys.modules["django.apps"].apps.ready:
+        importlib.import_module("glomers_commits").begin_case(reported_name(item))
     patch_clients()
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_call() -> None:
     patch_clients()
+
+
+def pytest_runtest_logreport(report: Any) -> None:
+    if report.failed and report.when != "teardown":
+        os.write(STDOUT, b"\n[glomers] a case has failed\n")

@@ -1,5 +1,6 @@
 # frozen_string_literal: true
 
+require_relative "glomers_marks"
 require_relative "glomers_tap"
 
 # A formatter for RSpec that prints TAP.
@@ -26,6 +27,7 @@ class GlomersFormatter
   def example_started(notification)
     example = notification.example
     @name = "#{example.metadata[:rerun_file_path].delete_prefix('./')} › #{example.full_description.strip}"
+    GlomersMarks.patch_clients
     GlomersTap.start(@name)
   end
 
@@ -69,3 +71,12 @@ class GlomersFormatter
     RSpec.world.filtered_examples[example.example_group].include?(example)
   end
 end
+
+# The hooks after a failed example are no part of its failure.
+module GlomersTeardown
+  def run_after_example
+    GlomersTap.announce_failure if exception
+    super
+  end
+end
+RSpec::Core::Example.prepend(GlomersTeardown)

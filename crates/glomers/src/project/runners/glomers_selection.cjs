@@ -89,4 +89,9 @@ function reportMissing() {
   }
 }
 
-module.exports = { describeMissing, isIn, itemsOf, namedItems, reportMissing, selects, withSpaces };
+/** Call it before the teardown of a failed case, which is no part of its failure. */
+function announceFailure() {
+  fs.writeSync(2, "\n[glomers] a case has failed\n");
+}
+
+module.exports = { announceFailure, describeMissing, isIn, itemsOf, namedItems, reportMissing, selects, withSpaces };

@@ -25,6 +25,10 @@ module GlomersTap
       OUTPUT.write("\nnot ok #{@count += 1} - #{title(name)}\n#{block}")
     end
 
+    def announce_failure
+      OUTPUT.write("\n[glomers] a case has failed\n")
+    end
+
     def finish
       OUTPUT.write("\n1..#{@count}\n")
     end

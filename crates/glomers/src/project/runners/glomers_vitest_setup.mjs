@@ -1,9 +1,12 @@
 // Makes Vitest run only the selected cases of a file, and each of them once.
 
 import { createRequire } from "node:module";
-import { beforeAll, expect, vi } from "vitest";
+import { beforeAll, beforeEach, expect, vi } from "vitest";
 
-const { itemsOf, withSpaces } = createRequire(`${process.env.GLOMERS_DATA_DIR}/`)("./glomers_selection.cjs");
+const require = createRequire(`${process.env.GLOMERS_DATA_DIR}/`);
+const { announceFailure, itemsOf, withSpaces } = require("./glomers_selection.cjs");
+
+await require("./glomers_marks.cjs").prepare();
 
 /** @param {import("vitest").RunnerTask} task */
 function turnOffRetries(task) {
@@ -29,4 +32,16 @@ if (items) {
 // The position of the file among the arguments depends on the version.
 beforeAll(function () {
   [...arguments].filter((argument) => argument?.tasks).forEach(turnOffRetries);
+});
+
+// Vitest records the errors of a case before it runs the hooks that follow.
+beforeEach(({ task }) => {
+  let { state } = task.result;
+  const set = (value) => {
+    if (value === "fail" && state !== value && !task.fails) {
+      announceFailure();
+    }
+    state = value;
+  };
+  Object.defineProperty(task.result, "state", { configurable: true, enumerable: true, get: () => state, set });
 });

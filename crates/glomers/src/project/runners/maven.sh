@@ -22,6 +22,7 @@ build_tests() {
         compile_and_fetch_the_rest "$@"
     fi
     compile_launcher
+    compile_marks
 }
 
 compile_offline() {
@@ -82,4 +83,16 @@ compile_launcher() {
         -DoutputDirectory="$PWD/$GLOMERS_BUILD"
     javac -encoding UTF-8 -proc:none -cp "$jar" -d "$GLOMERS_BUILD" "$GLOMERS_DATA_DIR/GlomersLauncher.java"
     printf %s "$(cat target/class-path):$GLOMERS_BUILD:$jar" >"$GLOMERS_BUILD/class-path"
+}
+
+# Spring Boot finds the marks through a file on the class path. Before version 3, its servlets are
+# in the package `javax`.
+compile_marks() {
+    factories=$GLOMERS_BUILD/META-INF/spring.factories source=$GLOMERS_DATA_DIR/GlomersMarks.java
+    rm -f "$factories"
+    grep -q spring-webmvc target/class-path && grep -q spring-boot-test target/class-path || return 0
+    ! grep -q 'spring-boot-[12]\.' target/class-path || sed -i s/jakarta/javax/ "$source"
+    javac -proc:none -cp "$(cat target/class-path)" -d "$GLOMERS_BUILD" "$source" || return 0
+    mkdir -p "${factories%/*}"
+    echo org.springframework.context.ApplicationContextInitializer=GlomersMarks >"$factories"
 }

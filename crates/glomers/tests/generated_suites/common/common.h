@@ -23,6 +23,8 @@ long http_call(const char *host, Request request, int timeout_seconds);
 _Noreturn void http_serve(long (*handle)(Request));
 // Serves on a free loopback port, as Go's httptest does. Calls to `host` then go to that port.
 void http_serve_in_thread(const char *host, long (*handle)(Request));
+// Calls `handle` within a mark, as the built-in runners do.
+long marked_call(long (*handle)(Request), Request request);
 
 // formats.c
 

@@ -172,3 +172,33 @@ void http_serve_in_thread(const char *host, long (*handle)(Request)) {
     pthread_t thread;
     if (pthread_create(&thread, NULL, serve, &server)) errx(1, "can't start a thread");
 }
+
+static void pass(int from, int to, const char *text) {
+    char received[MESSAGE_SIZE];
+    if (write(from, text, strlen(text)) < 0 || read(to, received, sizeof received) < 0) exit(1);
+}
+
+long marked_call(long (*handle)(Request), Request request) {
+    static int listener;
+    static struct sockaddr_in address = {AF_INET};
+    socklen_t size = sizeof address;
+    if (!listener) {
+        listen(listener = socket(AF_INET, SOCK_STREAM, 0), 1);
+        getsockname(listener, (void *)&address, &size);
+        address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    }
+    int client = socket(AF_INET, SOCK_STREAM, 0);
+    connect(client, (void *)&address, size);
+    int server = accept(listener, NULL, NULL);
+
+    char head[TEXT];
+    const char *name = request.id ? request.action : "count";
+    snprintf(head, TEXT, "CALL /%s HTTP/1.1\r\nGlomers-Mark: 1\r\n\r\n", name);
+    pass(client, server, head);
+    long result = handle(request);
+    const char *error = "HTTP/1.1 500 \r\nContent-Length: 11\r\n\r\nunavailable";
+    pass(server, client, result < 0 ? error : "HTTP/1.1 200 \r\nContent-Length: 0\r\n\r\n");
+    close(client);
+    close(server);
+    return result;
+}

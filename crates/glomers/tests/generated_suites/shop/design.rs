@@ -103,9 +103,9 @@ impl Design {
         }
     }
 
-    /// Whether its bug shows only in a whole request, and not as a repeated or a missing write.
+    /// Whether its bug needs a retry of the test, which belongs only to a request and not to a call.
     pub(super) fn needs_request(self) -> bool {
-        matches!(self, Self::NoTransaction | Self::SwallowedRead)
+        self == Self::ClientRetry
     }
 
     pub(super) fn has_worker(self) -> bool {

@@ -31,7 +31,7 @@ pub(super) fn compare(
     let mut mismatches = Vec::new();
     for bug in bugs {
         let rows = Vec::from_iter(sweep.rows.iter().filter(|row| is_about(row, bug)));
-        mismatches.extend(compare_fate(scenario, bug, &rows));
+        mismatches.extend(compare_fate(bug, &rows));
         mismatches.extend(rows.iter().filter_map(|row| compare_description(scenario, bug, row)));
     }
     for row in sweep.rows.iter().filter(|row| !bugs.iter().any(|bug| is_about(row, bug))) {
@@ -50,20 +50,20 @@ pub(super) fn compare(
 /// The route, the writes and the case of an operation all have its name.
 fn is_about(row: &Row, operation: &Operation) -> bool {
     match &row.operation {
-        Some(named) => named.contains(operation.name),
+        Some(first) => {
+            [first].into_iter().chain(&row.other_operations).any(|it| it.contains(operation.name))
+        }
         None => operation.is_asserted && row.cases.iter().any(|case| case.contains(operation.name)),
     }
 }
 
-fn compare_fate(scenario: &Scenario, bug: &Operation, rows: &[&Row]) -> Option<Mismatch> {
-    // A library that ignores an error has the same traffic as a fixture that does.
-    let is_provable = !(scenario.has(Variation::Library) && bug.design == Design::SwallowedError);
+fn compare_fate(bug: &Operation, rows: &[&Row]) -> Option<Mismatch> {
     let is_wrong = rows.iter().any(|row| row.is_wrong);
     if rows.is_empty() {
         Some(Mismatch::NoRow(bug.design))
-    } else if bug.is_asserted && is_provable && !is_wrong {
+    } else if bug.is_asserted && !is_wrong {
         Some(Mismatch::SeenBugNeedsReview(bug.design))
-    } else if !bug.is_asserted && is_wrong {
+    } else if !bug.is_asserted && is_wrong && rows.iter().all(|it| it.other_operations.is_empty()) {
         Some(Mismatch::UnseenBugIsWrong(bug.design))
     } else {
         None
@@ -72,9 +72,14 @@ fn compare_fate(scenario: &Scenario, bug: &Operation, rows: &[&Row]) -> Option<M
 
 fn compare_description(scenario: &Scenario, bug: &Operation, row: &Row) -> Option<Mismatch> {
     let design = bug.design;
-    // A library has no route, so its rows name a write.
-    let route = format!("POST /{}/*", bug.name);
-    if !scenario.has(Variation::Library) && row.operation != Some(route) {
+    let name = match scenario.has(Variation::Library) {
+        true => format!("{}()", bug.name),
+        false => format!("POST /{}/*", bug.name),
+    };
+    // The calls with a common defect share a row, which describes the first.
+    if row.other_operations.contains(&name) && scenario.has(Variation::Library) {
+        None
+    } else if row.operation != Some(name) {
         Some(Mismatch::OtherOperation(design))
     } else if !row.effect.as_deref().is_some_and(|effect| design.effects().contains(&effect)) {
         Some(Mismatch::OtherEffect(design))

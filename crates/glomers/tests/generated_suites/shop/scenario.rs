@@ -140,16 +140,9 @@ impl Scenario {
             self.variations.insert(Variation::Heartbeat);
         }
 
-        // A library's traffic does not show where an operation ends. So it is judged only for a
-        // repeated or a missing write, which is named after its table.
-        let needs_requests = self.operations.iter().any(|it| it.design.needs_request())
-            || self.has(Variation::SharedTable);
+        let needs_requests = self.operations.iter().any(|it| it.design.needs_request());
         if needs_requests || self.has(Variation::Loopback) {
             self.variations.remove(&Variation::Library);
-        }
-        // Nor does it show which write is a fixture.
-        if self.has(Variation::Library) {
-            self.variations.remove(&Variation::Fixture);
         }
     }
 

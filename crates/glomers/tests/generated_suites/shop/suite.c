@@ -39,7 +39,7 @@ static void expect_one(int line, long count) {
 
 static long call(const char *table, long id) {
     Request request = {table, account, id};
-    if (has("Library")) return handle_api(request);
+    if (has("Library")) return marked_call(handle_api, request);
     return http_call("api", request, has("RequestTimeout") ? 5 : 0);
 }
 

@@ -24,7 +24,7 @@ pub(super) enum Variation {
     TimeInBody,
 
     // The application.
-    /// The test calls the application's functions.
+    /// The test calls the application's functions, with marks.
     Library,
     /// The application runs in the test's process, and serves on a loopback port.
     Loopback,

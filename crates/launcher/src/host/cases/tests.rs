@@ -413,3 +413,12 @@ fn too_many_results_are_truncated_but_keep_the_failures() {
     assert!(reports.truncation.is_some() && reports.cases.len() * 100_000 < reports::MAX_BYTES);
     assert_eq!(reports.cases.iter().filter(|case| case.status == CaseStatus::Failed).count(), 4);
 }
+
+#[test]
+fn a_failure_has_the_time_of_its_notice() {
+    let output =
+        "ok 1 - a\n[glomers] a case has failed\nteardown\nnot ok 2 - b\nnot ok 3 - c\n1..3";
+    let reports = printed(output);
+    let times = reports.cases[1..].iter().map(|case| case.messages[0].at_us);
+    assert_eq!(Vec::from_iter(times), [Some(2 * SECOND), None]);
+}

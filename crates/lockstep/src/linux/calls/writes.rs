@@ -11,6 +11,7 @@ use seccompiler::BpfProgram;
 
 use super::buffers::{Layout, Transfer, wait_for_room};
 use super::{files, messages, net, sockets as socket_calls, timers};
+use crate::frames::STACK_DESCRIPTOR;
 use crate::linux::kernel::arch::Sysno;
 use crate::linux::kernel::poll::{READABLE, WRITABLE, has_event, is_non_blocking};
 use crate::linux::kernel::{optional, procfs, sockets};
@@ -25,6 +26,11 @@ use crate::outcome::Notice;
 const CHUNK_BYTES: usize = 256 << 10;
 
 pub(super) fn write(tree: &mut Tree, request: &mut Request, layout: Layout) -> Outcome {
+    if request.int(0) == STACK_DESCRIPTOR {
+        let transfer = Transfer::of(request, layout)?;
+        tree.announce_stack(request, || transfer.read(0, CHUNK_BYTES).unwrap_or_default());
+        return Ok(Action::Return(transfer.length as i64));
+    }
     let status = procfs::file_status(request.tid(), request.int(0))?;
     if let Some(socket) = net::simulated(tree, &status) {
         return net::send::send(tree, request, socket, layout);

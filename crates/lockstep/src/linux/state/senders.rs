@@ -2,7 +2,7 @@
 
 use super::request::Request;
 use super::tree::Tree;
-use crate::frames::{Frame, Senders, keep_shared_callers};
+use crate::frames::{Frame, Senders, keep_shared_callers, parse_announcement};
 use crate::linux::kernel::Id;
 use crate::linux::kernel::arch::Registers;
 use crate::linux::net::socket::Inode;
@@ -25,12 +25,21 @@ impl Tree {
         self.budget.exempt(|| stacks.read(&self.tasks, id, registers))
     }
 
+    /// Takes a write to [`STACK_DESCRIPTOR`](crate::frames::STACK_DESCRIPTOR).
+    pub(crate) fn announce_stack(&mut self, request: &Request, text: impl FnOnce() -> Vec<u8>) {
+        let Some(stacks) = &mut self.stacks else { return };
+        let parsed = parse_announcement(&String::from_utf8_lossy(&text()));
+        stacks.announced = parsed.map(|(socket, frames)| ((request.id, socket), frames));
+    }
+
     /// Call it when a thread has written to a TCP socket.
     pub(crate) fn record_writer(&mut self, request: &Request, socket: Inode) {
         let (Some(stacks), Some(net)) = (&mut self.stacks, &self.net) else { return };
         let Some(connection) = net.outbound_connection(socket) else { return };
-        let frames =
-            self.budget.exempt(|| stacks.read(&self.tasks, request.id, request.position()));
+        let frames = match stacks.announced.take() {
+            Some((writer, frames)) if writer == (request.id, request.int(0)) => frames,
+            _ => self.budget.exempt(|| stacks.read(&self.tasks, request.id, request.position())),
+        };
         let earlier = stacks.senders.writes.entry(connection);
         earlier.and_modify(|it| keep_shared_callers(it, &frames)).or_insert(frames);
     }

@@ -14,6 +14,8 @@ pub(crate) struct Stacks {
     /// `None` for a process without useful stacks.
     readers: BTreeMap<AddressSpace, Option<StackReader>>,
     pub(super) senders: Senders,
+    /// The stack that a thread has announced for its next write, if that is to this descriptor.
+    pub(super) announced: Option<((Id, i32), Vec<Frame>)>,
 }
 
 impl Stacks {

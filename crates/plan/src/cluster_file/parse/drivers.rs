@@ -11,8 +11,9 @@ use crate::cluster_file::definition::{
     Clients, Command, Driver, Environment, Faults, MIGRATE, Role, SETUP, Task, TestOptions,
 };
 use crate::document::{Item, Key, Mistake, advice};
+use crate::test::ROLLBACKS;
 
-const TEST_KEYS: [&str; 18] = [
+const TEST_KEYS: [&str; 19] = [
     "runner",
     RUN,
     CASE,
@@ -31,6 +32,7 @@ const TEST_KEYS: [&str; 18] = [
     "repeat",
     "faults",
     "localhost",
+    "test-code",
 ];
 
 impl Reader<'_> {
@@ -113,6 +115,8 @@ impl Reader<'_> {
     fn test_options(&self, table: &DeTable<'_>) -> Result<TestOptions, Mistake> {
         let listed = table.get("allow-failure").filter(|value| value.get_ref().is_array());
         let messages = listed.map(|value| self.names(value)).transpose()?.unwrap_or_default();
+        let test_code = table.get("test-code").map(|it| self.names(it)).transpose()?;
+        let rollbacks = table.get("env").and_then(|env| env.get_ref().get(ROLLBACKS));
         Ok(TestOptions {
             timeout: table.get("timeout").map_or(Ok(TASK_TIMEOUT), |it| self.duration(it))?,
             has_check: table.contains_key(CHECK),
@@ -123,6 +127,8 @@ impl Reader<'_> {
             allows_failure: listed.is_some() || self.flag(table, "allow-failure")? == Some(true),
             runs_once: self.flag(table, "repeat")? == Some(false),
             localhost: table.get("localhost").map_or(Ok(Vec::new()), |it| self.hosts(it))?,
+            test_code: test_code.into_iter().flatten().map(|(path, _)| path.to_string()).collect(),
+            commits: rollbacks.is_some_and(|it| it.get_ref().as_str() == Some("")),
             ..TestOptions::default()
         })
     }

@@ -13,8 +13,8 @@ use crate::document::{Item, Mistake};
 const OF_SERVER: [&str; 4] = ["builtin", "args", "init", "state-exclude"];
 /// The same for a runner.
 const OF_RUNNER: [&str; 3] = ["runner", "args", "tests"];
-/// The tables whose entries are overridden one by one.
-const MERGED: [&str; 2] = ["env", "files"];
+/// The tables whose entries are overridden one by one, and the list that is extended.
+const MERGED: [&str; 3] = ["env", "files", "test-code"];
 
 /// `document` is the parsed `text`. Of the keys above, it keeps only `builtin`, and gets the
 /// expansion's `init` and `state-exclude`.
@@ -51,6 +51,8 @@ fn expand<'a>(
     let (name, inputs) = (keys[0], &keys[1..]);
     let Some(span) = own.get(name).map(Spanned::span) else {
         let Some((key, _)) = inputs.iter().find_map(|input| own.get_key_value(*input)) else {
+            // A runner may add keys to the project's own hosts.
+            supplied.into_iter().for_each(|supplied| merge(own, supplied, &(0..0)));
             return Ok(());
         };
         return Err(Mistake::new(text, key.span(), format!("`{key}` needs the key `{name}`")));
@@ -77,6 +79,9 @@ fn merge<'a>(own: &mut DeTable<'a>, supplied: &DeTable<'a>, span: &Range<usize>)
             (Some(DeValue::Boolean(false)), _) => drop(own.remove(key)),
             (Some(DeValue::Table(own)), DeValue::Table(supplied)) if is_merged => {
                 merge(own, supplied, span);
+            }
+            (Some(DeValue::Array(own)), DeValue::Array(supplied)) if is_merged => {
+                supplied.iter().for_each(|item| own.push(moved(item, span)));
             }
             (Some(_), _) => {}
         }

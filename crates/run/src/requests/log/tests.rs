@@ -22,7 +22,8 @@ impl Wire {
         let [src, dest] =
             if from == Side::Initiator { [&hosts[0], &hosts[1]] } else { [&hosts[1], &hosts[0]] };
         let connection = Some((self.connection, from));
-        let payload = Payload { time: Time::ZERO + self.now, src, dest, connection, data };
+        let payload =
+            Payload { time: Time::ZERO + self.now, src, dest, connection, data, stack: &[] };
         self.state.observe_write(self.now, &payload, &self.tracker.read(self.now, &payload));
     }
 

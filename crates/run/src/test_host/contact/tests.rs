@@ -23,7 +23,14 @@ fn outcome(writes: &[&[u8]]) -> (usize, Vec<String>) {
         let event = if *write == CLOSE {
             ConnectionEvent::Closed { from }
         } else {
-            contact.observe_write(&Payload { time, src, dest, connection: Some((0, from)), data });
+            contact.observe_write(&Payload {
+                time,
+                src,
+                dest,
+                connection: Some((0, from)),
+                data,
+                stack: &[],
+            });
             ConnectionEvent::Delivered { from, bytes: data.len() as u32 }
         };
         contact.observe(time, &connection, event);
@@ -71,7 +78,14 @@ fn an_application_in_the_test_may_go_on_after_its_reply_is_lost() {
         contact.observe(time, &connection, ConnectionEvent::Opened);
         contact.observe(time, &connection, ConnectionEvent::Established);
         let from = Some((number, Side::Initiator));
-        contact.observe_write(&Payload { time, src, dest, connection: from, data: b"ping" });
+        contact.observe_write(&Payload {
+            time,
+            src,
+            dest,
+            connection: from,
+            data: b"ping",
+            stack: &[],
+        });
         contact.observe(time, &connection, end);
         contact.answers.len()
     }

@@ -2,15 +2,14 @@
 
 use std::time::Duration;
 
-use glomers_data::Gap;
+use glomers_data::{CommonDefect, Deviation, Effect, Extent, Gap};
 use glomers_protocol::NodeId;
 use glomers_run::account::Account;
+use glomers_run::requests::Exchange;
 use glomers_run::test_host::CaseRun;
-use glomers_verdict::rulings::is_open;
-use glomers_wire::name;
+use glomers_wire::mark::CallEnd;
 use glomers_wire::status::Status;
 
-use super::FaultedRun;
 use super::operation::{Layout, Operation, Step, Steps};
 
 /// An operation, in the runs with and without the fault.
@@ -28,15 +27,12 @@ pub(super) struct Encounter<'a> {
 pub(super) enum Answer {
     /// The operation has taken effect.
     Acknowledged,
-    /// A direct call has failed, and its case has gone on and failed later. Either a library has
-    /// hidden the error, or the case reports it late.
-    MaybeHidden,
     /// It may or may not have taken effect.
     Failed,
 }
 
 /// The case that ran at this time, or else the last one before it.
-pub(super) fn case_at(account: &Account, time: Duration) -> Option<&CaseRun> {
+pub(in crate::judge) fn case_at(account: &Account, time: Duration) -> Option<&CaseRun> {
     let cases = account.test.cases.iter().filter(|case| case.period.start <= time);
     let cases = cases.filter(|case| !case.execution.is_final);
     cases.max_by_key(|case| (case.period.end.min(time), case.has_failed(), !case.is_shared))
@@ -54,10 +50,14 @@ impl Encounter<'_> {
         &self.actual.all[self.operation.usual.start.min(end)..end]
     }
 
-    /// Whether the test has sent it straight to one of these stores, as a library does.
-    pub(super) fn is_direct(&self, stores: &[NodeId]) -> bool {
-        let request = &self.request().exchange.request;
-        stores.contains(&request.dest) && !name::is_route(&request.name)
+    /// Whether the fault has met a request to one of these stores that no mark encloses. Nothing then
+    /// shows where the call of that request ends.
+    pub(super) fn is_unmarked(&self, stores: &[NodeId]) -> bool {
+        self.request().is_to_store(stores) && self.is_disturbed()
+    }
+
+    pub(super) fn is_call(&self) -> bool {
+        self.request().exchange.request.is_call()
     }
 
     /// Whether a store has synced a write before the reply, in the run without the fault. Such an
@@ -68,7 +68,7 @@ impl Encounter<'_> {
     }
 
     /// Whether the fault has cost any attempt its usual reply.
-    pub(super) fn is_disturbed(&self) -> bool {
+    fn is_disturbed(&self) -> bool {
         !self.attempts().iter().all(|attempt| self.has_usual_status(attempt))
     }
 
@@ -86,23 +86,24 @@ impl Encounter<'_> {
         if layout == Layout::Embedded && !has_reply {
             return Some(Gap::TestWentOn);
         }
-        self.has_other_work(self.is_direct(stores)).then_some(Gap::OtherWork)
+        let is_retried = self.operation.actual_end > self.operation.usual.end;
+        if self.is_unmarked(stores) && !is_retried {
+            return Some(Gap::Unmarked);
+        }
+        self.has_other_work(stores).then_some(Gap::OtherWork)
     }
 
     /// Whether the test has sent a new write among its retries. The threads of a library, or those
     /// of a concurrent test, go on while one of them retries.
-    fn has_other_work(&self, is_direct: bool) -> bool {
-        let is_concurrent = self.operation.is_concurrent();
+    fn has_other_work(&self, stores: &[NodeId]) -> bool {
         let earlier = &self.usual.all[..self.operation.usual.end];
-        let is_retry = |step: &Step<'_>| {
-            !is_concurrent && step.name == self.request().name
-                || earlier.iter().any(|first| first.exchange.digest == step.exchange.digest)
-        };
-        let may_write = |step: &Step<'_>| match is_direct {
+        let is_new =
+            |step: &Step<'_>| earlier.iter().all(|it| it.exchange.digest != step.exchange.digest);
+        let may_write = |step: &Step<'_>| match step.is_to_store(stores) {
             true => step.exchange.synced_at.is_some(),
-            false => is_concurrent,
+            false => self.operation.is_concurrent(),
         };
-        self.attempts().iter().any(|step| may_write(step) && !is_retry(step))
+        self.attempts().iter().any(|step| may_write(step) && is_new(step))
     }
 
     /// The name of the request that has lost its reply, or else that of the first one.
@@ -112,7 +113,7 @@ impl Encounter<'_> {
         &unanswered.next().unwrap_or(self.request()).name
     }
 
-    pub(super) fn answer(&self, run: &FaultedRun<'_>, stores: &[NodeId]) -> Answer {
+    pub(super) fn answer(&self) -> Answer {
         let Operation { usual, actual_end, has_rejoined } = &self.operation;
         let attempts = self.attempts();
         let last_attempts = &attempts[attempts.len().saturating_sub(usual.len())..];
@@ -128,17 +129,6 @@ impl Encounter<'_> {
         // An error may have any status, so the test must also have accepted the reply.
         let resumed_at = self.actual.all.get(*actual_end).map_or(Duration::MAX, Step::at);
         let is_rejected = self.case.failures.iter().any(|failure| failure.at <= resumed_at);
-        if self.is_direct(stores) {
-            let mut cases =
-                run.account.test.cases.iter().filter(|it| it.execution == self.case.execution);
-            return match &self.case.failures[..] {
-                _ if !cases.any(CaseRun::has_failed) => Answer::Acknowledged,
-                _ if is_rejected => Answer::Failed,
-                _ if has_usual_status => Answer::Acknowledged,
-                [failure] if is_open(run.plan, failure) => Answer::MaybeHidden,
-                _ => Answer::Failed,
-            };
-        }
         let is_opaque = last_attempts.iter().any(|it| it.exchange.status() == Some(Status::Other));
         let may_be_error = is_opaque && self.case.has_failed();
         if has_usual_status && !is_rejected && !may_be_error {
@@ -153,21 +143,41 @@ impl Encounter<'_> {
         usual.any(|step| step.exchange.status() == attempt.exchange.status())
     }
 
-    /// Whether a direct call precedes further writes of its case, and then the failure. A case
-    /// arranges, acts and then reads the result, so such a call may be a fixture's.
-    pub(super) fn may_be_fixture(&self) -> bool {
-        let Some(failure) = self.case.failures.first() else { return false };
-        let is_write = |step: &Step<'_>| step.exchange.synced_at.is_some();
-        let later = &self.actual.all[self.operation.actual_end..];
-        let last_read = later.iter().rposition(|step| !is_write(step) && step.at() < failure.at);
-        let mut between = later[..last_read.unwrap_or(0)].iter();
-        between.any(|step| is_write(step) && step.name != self.request().name)
+    /// The defect that an effect of this call has in common with those of other calls, if any.
+    pub(super) fn common_defect(&self, effect: &Effect, run: &Account) -> Option<CommonDefect> {
+        let mut ends = self.attempts().iter().map(|attempt| &attempt.exchange.call_end);
+        let is_interrupted = ends.any(|end| *end == Some(CallEnd::LostConnection));
+        let is_addition = effect.differences.iter().all(|it| it.deviation == Deviation::Repeated);
+
+        let end = self.attempts().last()?.replied_at()?;
+        let mut requests = Vec::from_iter(&run.exchanges);
+        requests.retain(|it| (self.request().at()..end).contains(&it.request.at));
+        let is_resent = |lost: &Exchange| {
+            let mut later = requests.iter().filter(|it| it.request.at > lost.request.at);
+            lost.status().is_none() && later.any(|it| it.digest == lost.digest)
+        };
+        match effect.extent {
+            _ if !self.is_call() => None,
+            Extent::Part if is_interrupted => Some(CommonDefect::Interruption),
+            Extent::Twice if is_addition && requests.iter().any(|it| is_resent(it)) => {
+                Some(CommonDefect::Retry)
+            }
+            _ => None,
+        }
     }
 
     /// The earlier steps that may have caused work in the background, the latest first. A series of
-    /// polls counts once.
-    pub(super) fn earlier_steps(&self) -> impl Iterator<Item = usize> {
+    /// polls counts once, and a call that has sent nothing does not count.
+    pub(super) fn earlier_steps(&self, usual_run: &Account) -> impl Iterator<Item = usize> {
         let steps = &self.usual.all;
-        (0..self.operation.usual.start).rev().filter(|&it| steps[it].name != steps[it + 1].name)
+        let is_idle = |step: &Step<'_>| {
+            let period = step.at()..step.replied_at().unwrap_or_default();
+            let mut requests = usual_run.exchanges.iter().map(|it| &it.request);
+            step.exchange.request.is_call()
+                && !requests.any(|it| !it.is_call() && period.contains(&it.at))
+        };
+        (0..self.operation.usual.start)
+            .rev()
+            .filter(move |&it| steps[it].name != steps[it + 1].name && !is_idle(&steps[it]))
     }
 }

@@ -16,15 +16,16 @@ use std::time::Duration;
 use glomers_data::comparison::{Mismatch, Moment, Reference};
 use glomers_data::noise::Noise;
 use glomers_data::reading::Data;
-use glomers_data::{DataCheck, Deviation, Difference, Effect, Gap};
+use glomers_data::{DataCheck, Deviation, Difference, Effect, Gap, Site};
 use glomers_plan::Plan;
+use glomers_plan::test::Aim;
 use glomers_protocol::NodeId;
 use glomers_run::account::Account;
 use glomers_run::requests::bypass::bypassed_stores;
 use glomers_verdict::cases::Flaw;
 
 use super::encounter::{Answer, Encounter, case_at};
-use super::operation::{Layout, Operation, Steps, is_preparing};
+use super::operation::{Layout, Operation, Steps};
 use super::readings::Wait;
 use super::{Anomaly, Examined, FaultedRun, Stop};
 use crate::judge::REPAIR_TIME;
@@ -114,21 +115,25 @@ pub(super) fn examine(
     }
 
     let usual_case = case_at(usual_run, start).ok_or(Gap::NoOperation)?;
-    let layout = Layout::of(usual_run, usual_case, start);
+    let layout = Layout::of(usual_run, usual_case, start, &stores);
     let parts = &baselines.parts(run.plan, runs)?;
     let steps = |run| Steps::of(run, case.execution.index, layout, parts).ok_or(Gap::NoOperation);
     let usual = steps(usual_run)?;
-    let actual = steps(run.account)?;
-    let operation = Operation::find(&usual, &actual, start, case).ok_or(Gap::NoOperation)?;
+    let actual = steps(run.account)?.aligned_with(&usual, start).ok_or(Gap::TestWentOn)?;
+    let operation =
+        Operation::find(&usual, &actual, start, case, &stores).ok_or(Gap::NoOperation)?;
     let encounter = &Encounter { case, usual, actual, operation, start };
     if let Some(gap) = encounter.obstacle(layout, &stores) {
         return Err(gap.into());
     }
     let receiver = &encounter.request().exchange.request.dest;
-    let is_fixture = bypassed_stores(&hosts, &usual_run.exchanges).contains(receiver)
-        || encounter.is_direct(&stores) && is_preparing(usual_run, usual_case, start);
-    if is_fixture && encounter.is_disturbed() {
-        return Err(Gap::Fixture.into());
+    // Where the operations are known, a request outside them may be a fixture's.
+    let has_operations = || {
+        bypassed_stores(&hosts, &usual_run.exchanges).contains(receiver)
+            || Layout::of(usual_run, usual_case, usual_case.period.end, &stores) == Layout::Embedded
+    };
+    if encounter.is_unmarked(&stores) && has_operations() {
+        return Err(Gap::Unmarked.into());
     }
 
     let mut examination = Examination {
@@ -143,7 +148,7 @@ pub(super) fn examine(
         grace: None,
         parts,
         stores: &stores,
-        answer: encounter.answer(run, &stores),
+        answer: encounter.answer(),
         is_late_repair: false,
         check: DataCheck { is_read: true, ..DataCheck::default() },
         recovery: run.recovery,
@@ -173,26 +178,22 @@ impl Examination<'_, '_> {
             finding = self.compare_short_lived(wait)?;
         }
 
-        // The traffic does not show where one call of a library ends.
-        let is_direct = encounter.is_direct(self.stores);
-        if is_direct {
+        if encounter.is_unmarked(self.stores) {
             self.check.gaps.insert(Gap::DirectCall);
-            let is_missing =
-                |it: &Finding| it.has(Deviation::Missing) && self.answer != Answer::Failed;
-            finding.take_if(|it| !it.has(Deviation::Repeated) && !is_missing(it));
+            finding.take_if(|it| !it.has(Deviation::Repeated));
         }
         let Some(finding) = finding else { return Ok(None) };
 
-        let is_repeated = finding.has(Deviation::Repeated);
-        let flaw = if is_direct && is_repeated && encounter.may_be_fixture() {
-            Some(Flaw::MaybeFixture)
-        } else {
-            // Work that a frozen application would have finished is missing, and never repeated.
-            (self.grace.is_some() && !is_repeated).then_some(Flaw::ShortWait)
-        };
-        let needs_symptom = self.answer == Answer::MaybeHidden && !is_repeated;
-        let effect = self.effect(finding)?;
-        Ok(Some(Anomaly { effect, flaw, needs_symptom, case: encounter.case.clone() }))
+        // Work that a longer wait would have seen is missing, and never repeated.
+        let is_early =
+            self.check.gaps.contains(&Gap::ShortWait) && !finding.has(Deviation::Repeated);
+        let mut effect = self.effect(finding)?;
+        if let Some(Aim { request, functions, .. }) = self.run.plan.test_rules.aim.clone() {
+            let common_defect = encounter.common_defect(&effect, self.run.account);
+            effect.site = Site { request: Some(request), functions, common_defect };
+        }
+        let flaw = is_early.then_some(Flaw::ShortWait);
+        Ok(Some(Anomaly { effect, flaw, case: encounter.case.clone() }))
     }
 
     /// A request that only reads may still shift the writes of an idle service. That is no change
@@ -204,7 +205,7 @@ impl Examination<'_, '_> {
             self.check.operation.clone().filter(|_| self.check.is_blind() && is_write)?;
         let effect = Effect::unseen(operation, self.check.self_test.changes.iter().cloned());
         let case = self.encounter.case.clone();
-        Some(Anomaly { effect, flaw: None, needs_symptom: false, case })
+        Some(Anomaly { effect, flaw: None, case })
     }
 
     /// `None` if the data is right. Learns about the noise only as much as that takes.
@@ -353,7 +354,7 @@ impl Examination<'_, '_> {
         }
 
         let mut last_write = None;
-        for step in self.encounter.earlier_steps().take(MAX_EARLIER_STEPS) {
+        for step in self.encounter.earlier_steps(self.usual_run).take(MAX_EARLIER_STEPS) {
             let data = self.read(self.cut_before(step), *wait)?;
             let changes =
                 Reference::new(&data, after, noise).compare(&data, Moment::After).differences;

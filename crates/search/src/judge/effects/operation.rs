@@ -1,6 +1,8 @@
 //! Finds the operation that a fault has met, and the test's retries of it.
 //!
-//! A retry is whatever the test sends until it rejoins its sequence of requests without the fault.
+//! In a request to an application, a retry is whatever the test sends until it rejoins its sequence
+//! of requests without the fault. A marked call has its retries within itself. The retry of an
+//! unmarked request to a store must have the same bytes.
 //! The traffic only decides where the test is held. The data then decides what has happened.
 
 use std::collections::BTreeSet;
@@ -8,6 +10,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use glomers_plan::cluster_file::TEST;
+use glomers_protocol::NodeId;
 use glomers_run::account::Account;
 use glomers_run::nemeses::REACTION_TIME;
 use glomers_run::requests::{Entry, Exchange};
@@ -56,33 +59,36 @@ pub(super) struct Operation {
 }
 
 impl Layout {
-    /// The layout in a case, up to a time.
-    pub(super) fn of(run: &Account, case: &CaseRun, until: Duration) -> Self {
-        let is_call = |it: &Entry| it.src.as_str() == TEST && it.dest.as_str() != TEST;
-        let is_served = |(index, own): (usize, &Exchange)| {
-            let replied_at = own.reply.map_or(Duration::MAX, |reply| reply.sent_at);
-            let later = run.exchanges[index + 1..].iter().map(|exchange| &exchange.request);
-            is_own(&own.request) && later.take_while(|it| it.at < replied_at).any(is_call)
+    /// The layout of a case's last operation before a time.
+    pub(super) fn of(run: &Account, case: &CaseRun, until: Duration, stores: &[NodeId]) -> Self {
+        let callers = BTreeSet::from_iter(run.exchanges.iter().map(|it| &it.request.src));
+        let is_to_application = |Entry { dest, name, .. }: &Entry| {
+            callers.contains(dest) || stores.contains(dest) && name::is_route(name)
         };
 
-        // The start of a case is only an estimate, so a request that is in flight then counts too.
-        let has_begun = run.exchanges.iter().any(|Exchange { request, reply, .. }| {
+        let (mut last, mut busy_until) = (Self::Remote, Duration::ZERO);
+        let begun = run.exchanges.iter().take_while(|it| it.request.at < until);
+        for Exchange { request, reply, .. } in begun.filter(|it| it.request.src.as_str() == TEST) {
+            // The start of a case is only an estimate, so a request that is in flight then counts too.
             let end = reply.map_or(request.at, |reply| reply.sent_at);
-            is_own(request) && request.at < until && case.period.start <= end
-        });
-        if has_begun && run.exchanges.iter().enumerate().any(is_served) {
-            Self::Embedded
-        } else {
-            Self::Remote
+            if is_own(request) && case.period.start <= end {
+                (last, busy_until) = (Self::Embedded, busy_until.max(end));
+            } else if request.at >= busy_until && !is_own(request) && is_to_application(request) {
+                last = Self::Remote;
+            }
         }
+        if has_embedded_application(run) { last } else { Self::Remote }
     }
 }
 
-/// Whether a case has yet to send its first request to an application in the test. Until then, its
-/// requests to a store only prepare the data.
-pub(in crate::judge) fn is_preparing(run: &Account, case: &CaseRun, time: Duration) -> bool {
-    Layout::of(run, case, time) == Layout::Remote
-        && Layout::of(run, case, case.period.end) == Layout::Embedded
+/// Whether the test's host calls another one while the test waits for its own.
+pub(in crate::judge) fn has_embedded_application(run: &Account) -> bool {
+    let is_call = |it: &Entry| it.src.as_str() == TEST && it.dest.as_str() != TEST;
+    run.exchanges.iter().enumerate().any(|(index, own)| {
+        let replied_at = own.reply.map_or(Duration::MAX, |reply| reply.sent_at);
+        let later = run.exchanges[index + 1..].iter().map(|exchange| &exchange.request);
+        is_own(&own.request) && later.take_while(|it| it.at < replied_at).any(is_call)
+    })
 }
 
 /// The ports of the test's host that an application there calls while it answers the test.
@@ -93,7 +99,7 @@ pub(super) fn mock_ports(exchanges: &[Exchange]) -> Vec<u16> {
         let Some((arrived_at, reply)) = outer.arrived_at.zip(outer.reply) else { continue };
         let during = own[index + 1..].iter().take_while(|inner| inner.request.at < reply.sent_at);
         let calls = during.filter(|it| it.port != outer.port && it.request.at >= arrived_at);
-        ports.extend(calls.map(|call| call.port));
+        ports.extend(calls.filter(|it| !it.request.is_call()).map(|call| call.port));
     }
     Vec::from_iter(ports)
 }
@@ -114,6 +120,16 @@ impl Step<'_> {
 
     pub(super) fn replied_at(&self) -> Option<Duration> {
         self.exchange.reply.map(|reply| reply.sent_at)
+    }
+
+    /// Whether the test has sent it straight to one of these stores, as a library does.
+    pub(super) fn is_to_store(&self, stores: &[NodeId]) -> bool {
+        let request = &self.exchange.request;
+        stores.contains(&request.dest) && !name::is_route(&request.name)
+    }
+
+    fn is_copy_of(&self, other: &Self) -> bool {
+        self.exchange.digest == other.exchange.digest && self.name == other.name
     }
 
     /// Whether it may be an attempt of another step. Encrypted requests have no names to compare.
@@ -137,13 +153,30 @@ impl<'a> Steps<'a> {
         let is_step = |Step { exchange, .. }: &Step<'_>| {
             let request = &exchange.request;
             request.src.as_str() == TEST
-                && (layout == Layout::Remote || is_to_application(exchange, &mocks))
+                && match layout {
+                    Layout::Remote => !request.is_call(),
+                    Layout::Embedded => is_to_application(exchange, &mocks),
+                }
                 && !request.content.is_preparation
                 && (case.execution.start..=end).contains(&request.at)
         };
         let named = run.exchanges.iter().zip(parts.names(&run.exchanges));
         let all = named.map(|(exchange, name)| Step { name, exchange }).filter(is_step).collect();
         Some(Self { all, layout, end })
+    }
+
+    /// Drops the calls before `start` that are no operations in the `usual` run, which is equal until
+    /// then. `None` if one of its calls is none here, since it never ends.
+    pub(super) fn aligned_with(mut self, usual: &Steps<'_>, start: Duration) -> Option<Self> {
+        let early_calls = |steps: &Steps<'_>| {
+            let calls =
+                steps.all.iter().filter(|it| it.at() < start && it.exchange.request.is_call());
+            BTreeSet::from_iter(calls.map(|it| it.exchange.request.exchange_key()))
+        };
+        let (own, expected) = (early_calls(&self), early_calls(usual));
+        let surplus = &own - &expected;
+        self.all.retain(|it| !surplus.contains(&it.exchange.request.exchange_key()));
+        own.is_superset(&expected).then_some(self)
     }
 
     /// The last moment at which the test has not begun the step with this index. A server may give
@@ -200,6 +233,7 @@ impl Operation {
         actual: &Steps<'_>,
         start: Duration,
         case: &CaseRun,
+        stores: &[NodeId],
     ) -> Option<Self> {
         let index = usual.all.partition_point(|step| step.at() < start).checked_sub(1)?;
         let group = usual.group(index);
@@ -213,6 +247,20 @@ impl Operation {
             let common = rest.iter().zip(following).take_while(|(a, b)| a.name == b.name).count();
             common + usize::from(common == rest.len() && common == following.len())
         };
+
+        if own[0].exchange.request.is_call() || own[0].is_to_store(stores) {
+            let attempts = &actual.all[group.start.min(first_end)..first_end];
+            let lost = attempts
+                .iter()
+                .filter(|it| it.is_to_store(stores) && it.exchange.status().is_none());
+            let ends = lost.filter_map(|lost| end_of_copy(lost, first_end, usual, actual));
+            let actual_end = ends.max().unwrap_or(first_end);
+            return Some(Self {
+                usual: group,
+                actual_end,
+                has_rejoined: agreement(actual_end) > 0,
+            });
+        }
 
         // A later request with the same name may be a retry, until one has clearly succeeded.
         let mut ends = vec![first_end];
@@ -247,6 +295,20 @@ impl Operation {
     pub(super) fn is_concurrent(&self) -> bool {
         self.usual.len() > 1
     }
+}
+
+/// The index after the first answered copy of a lost request, from `start` on. The test may send the
+/// same request several times on purpose, so it must have more copies than without the fault.
+fn end_of_copy(
+    lost: &Step<'_>,
+    start: usize,
+    usual: &Steps<'_>,
+    actual: &Steps<'_>,
+) -> Option<usize> {
+    let copies = |steps: &Steps<'_>| steps.all.iter().filter(|it| it.is_copy_of(lost)).count();
+    let is_retry = |it: &Step<'_>| it.is_copy_of(lost) && it.exchange.status().is_some();
+    let position = actual.all[start..].iter().position(is_retry)?;
+    (copies(actual) > copies(usual)).then_some(start + position + 1)
 }
 
 /// Whether an attempt has got the status that its step gets without the fault. In an unknown

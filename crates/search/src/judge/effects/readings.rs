@@ -18,6 +18,11 @@ use crate::judge::baselines::with_readings;
 
 /// The times of readings are multiples of this, so that many faults share those without faults.
 const GRID_S: u64 = 25;
+/// A wait ends early if the hosts send more requests than this per second of it, on average. Some
+/// workers poll every millisecond, which would make each reading take minutes.
+const MAX_REQUESTS_PER_SECOND: u64 = 40;
+/// That limit is never lower than in a wait of this length.
+const MIN_LIMITED_WAIT_S: u64 = 100;
 
 /// A run, and the moment from which its test does nothing.
 #[derive(Clone, Copy)]
@@ -26,6 +31,8 @@ pub(super) struct Cut<'a> {
     pub(super) run: &'a Account,
     pub(super) layout: Layout,
     pub(super) at: Duration,
+    /// When its faults have ended. The limit on requests applies only afterward.
+    pub(super) healed_at: Duration,
     /// How long an embedded application runs after that, if its test would stop waiting for it.
     pub(super) grace: Option<Duration>,
 }
@@ -59,7 +66,7 @@ impl Cut<'_> {
         let mut plan = with_readings(self.plan.clone(), &[self.end_of(wait)]);
         // The test's launcher may be told this limit, so it should be the same in many replays.
         let limit = Duration::from_secs((plan.time_limit.as_secs() + 1).next_power_of_two());
-        self.hold(&mut plan, limit);
+        self.hold(&mut plan, limit, wait);
         plan
     }
 
@@ -67,12 +74,15 @@ impl Cut<'_> {
     /// cases, one of which may have timed out in a process that is still running.
     pub(super) fn plan_of_report(&self, wait: Wait) -> Plan {
         let mut plan = self.plan.clone();
-        self.hold(&mut plan, self.end_of(wait) + MIN_WAIT);
+        self.hold(&mut plan, self.end_of(wait) + MIN_WAIT, wait);
         plan
     }
 
-    fn hold(&self, plan: &mut Plan, limit: Duration) {
+    fn hold(&self, plan: &mut Plan, limit: Duration, wait: Wait) {
         let intervention = &mut plan.test_rules.intervention;
+        let since = self.at.max(self.healed_at);
+        let seconds = self.end_of(wait).saturating_sub(since).as_secs().max(MIN_LIMITED_WAIT_S);
+        intervention.max_requests = Some((seconds * MAX_REQUESTS_PER_SECOND, since));
         match self.layout {
             Layout::Remote => intervention.hold = Some(Hold::Frozen(self.at..self.at + limit)),
             Layout::Embedded => {

@@ -19,7 +19,7 @@ fn write(src: &str, dest: &str, words: &str, context: Context) -> Point {
 }
 
 fn within(route: &str) -> Context {
-    Context { within: Some(route.to_owned()), is_serving: true, ..Context::default() }
+    Context { within: Some(route.to_owned()), owner: Owner::Operation, ..Context::default() }
 }
 
 #[test]
@@ -40,7 +40,7 @@ fn only_the_retries_of_the_code_under_test_are_lost() {
 }
 
 #[test]
-fn the_work_of_an_embedded_application_precedes_its_fixtures() {
+fn the_work_of_an_embedded_application_precedes_the_requests_without_an_owner() {
     let read =
         |words, route| Point { causes_sync: false, ..write(TEST, "db", words, within(route)) };
     let order = write(TEST, "db", "INSERT INTO orders", within("POST /orders"));
@@ -51,7 +51,7 @@ fn the_work_of_an_embedded_application_precedes_its_fixtures() {
         read("SELECT … FROM orders", "GET /orders"),
         Point { kind: PointKind::Sync, ..order },
     ];
-    let survey = Survey { points, ..Survey::default() };
+    let survey = Survey { points, stores: ["db".into()].into(), ..Survey::default() };
     let mut ranking = Ranking::new(&survey, false);
     let dest = PlannedHost::node(&"db".into());
     let mut pass = |index: usize, action| ranking.trial(&survey.points[index], action, &dest).pass;
@@ -61,7 +61,10 @@ fn the_work_of_an_embedded_application_precedes_its_fixtures() {
         [0, 1, 2, 3].map(|it| pass(it, Action::LoseReply)),
         [Pass::First, rest, Pass::First, rest]
     );
-    assert_eq!([0, 1, 2, 3].map(|it| pass(it, Action::LoseRequest)), [rest, likely, likely, rest]);
+    assert_eq!(
+        [0, 1, 2, 3].map(|it| pass(it, Action::LoseRequest)),
+        [Pass::Last, likely, likely, rest]
+    );
 
     let [fixture, _, order, ..] = &survey.points[..] else { unreachable!("it has five") };
     let penalty = |point| {

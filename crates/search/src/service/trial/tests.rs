@@ -12,7 +12,7 @@ fn exchange(number: u64, hosts: [&str; 2], request: &str, syncs: bool) -> Vec<En
     let ([src, dest], mut tracker) = (&hosts.map(NodeId::from), Tracker::default());
     let [request, reply] = Side::BOTH.map(|side| {
         let (connection, data) = (Some((number, side)), request.as_bytes());
-        let payload = Payload { time: Time::ZERO, src, dest, connection, data };
+        let payload = Payload { time: Time::ZERO, src, dest, connection, data, stack: &[] };
         tracker.read(Duration::ZERO, &payload).entries.pop()
     });
     let mut sync = request.clone().filter(|_| syncs);

@@ -43,6 +43,9 @@ pub struct Subject {
     pub(crate) test_length: Option<Duration>,
     /// Which errors it expects, and how it takes a lost request.
     pub(crate) habits: Habits,
+    /// Its cases that can't commit.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) rollbacks: BTreeMap<String, String>,
     /// Its points, if faults may be planned there.
     pub(crate) survey: Option<Survey>,
     /// The phases of each role.

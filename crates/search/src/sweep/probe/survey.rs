@@ -16,11 +16,11 @@ use super::subject::Subject;
 use crate::executor::Executor;
 use crate::judge::{DOWNTIME, Run, may_clash};
 use crate::service::baseline::ProbeError;
-use crate::service::fixtures::{Flushes, remove_bypasses};
+use crate::service::fixtures::{Flushes, remove_own_requests};
 use crate::service::points::{MAX_POINTS, Vocabulary, covers, points};
 use crate::service::profile::{TestProfile, cases, has_failed, lost_requests, shared_cases};
 use crate::service::survey::{Point, Survey};
-use crate::service::{stores, trial};
+use crate::service::{rollbacks, stores, trial};
 use crate::sweep::limits::Limits;
 
 /// The seed of the run with overlap. The other runs have seed 0.
@@ -77,11 +77,13 @@ pub(super) fn survey(
     let flushes = Flushes::find(requests(baseline), cases(baseline), with_other_seed);
     let mut points = runs.points(&plan.hosts(), &vocabulary);
     let caps = caps(requests(baseline), &points);
-    remove_bypasses(&plan.hosts(), &baseline.facts.account.exchanges, &mut points);
-    flushes.demote(&mut points);
+    let account = &baseline.facts.account;
+    let stores = stores::find(&plan.hosts(), account);
+    let of_test_code = remove_own_requests(&plan.hosts(), &account.exchanges, &stores, &mut points);
+    let left_out = rollbacks::leave_out(&plan.test_rules, &mut points);
     let flush = flushes.prevent_overlap(is_clash).filter(|_| limits.swarm.clients);
     let clash = runs.clash.map(|run| fails_beside_itself(&run.conclusion.sentence));
-    let visibility = stores::examine(&probe, &baseline.facts.account, executor)?;
+    let visibility = stores::examine(&probe, account, executor)?;
     let survey = Survey {
         duration: profile.duration,
         caps,
@@ -90,8 +92,13 @@ pub(super) fn survey(
         has_clash: is_clash && flush.is_none() && !may_clash(plan, baseline),
         cases: profile.cases,
         shared_cases: shared_cases(baseline),
-        blind_spots: visibility.blind_spots,
-        stores: stores::find(&plan.hosts(), &baseline.facts.account),
+        blind_spots: visibility
+            .blind_spots
+            .into_iter()
+            .chain(left_out)
+            .chain(of_test_code)
+            .collect(),
+        stores,
         has_constant_state: visibility.is_constant,
     };
     Ok(Subject { survey: Some(survey), ..subject })

@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use glomers_data::{Difference, Extent};
+use glomers_data::{CommonDefect, Difference, Effect, Extent, Site};
 use glomers_run::test_host::Assertion;
 use glomers_text::{Template, stable_hash};
 use glomers_verdict::cases::{CaseResult, CaseVerdict, Cause};
+use glomers_wire::name;
 
 use crate::sweep::SeedResult;
 
@@ -13,6 +14,8 @@ use crate::sweep::SeedResult;
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Identity {
     Effect { operation: String, extent: Extent, is_acknowledged: bool, data: Vec<String> },
+    Common(CommonDefect),
+    Error(String),
     Request(String),
     Assertion(Template),
     Server(Template),
@@ -37,14 +40,22 @@ struct Attempt {
 impl Identity {
     pub(super) fn of(result: &CaseResult, template: Template) -> Self {
         match &result.cause {
-            Some(Cause::Effect(effect)) => Self::Effect {
-                operation: effect.operation.clone(),
-                extent: effect.extent,
-                is_acknowledged: effect.breaks_promise(),
-                data: effect.differences.iter().map(Difference::identity).collect(),
-            },
+            Some(Cause::Effect(effect)) => {
+                effect.site.common_defect.map_or_else(|| Self::of_effect(effect), Self::Common)
+            }
+            Some(Cause::Error(error)) => Self::Error(error.clone()),
             Some(Cause::Request(name)) => Self::Request(name.clone()),
             None => Self::Assertion(template),
+        }
+    }
+
+    /// That of an effect in its own operation.
+    pub(super) fn of_effect(effect: &Effect) -> Self {
+        Self::Effect {
+            operation: effect.operation.clone(),
+            extent: effect.extent,
+            is_acknowledged: effect.breaks_promise(),
+            data: effect.differences.iter().map(Difference::identity).collect(),
         }
     }
 
@@ -55,6 +66,8 @@ impl Identity {
             Self::Effect { operation, extent, is_acknowledged, data } => {
                 format!("effect {} {is_acknowledged} {operation}{}", *extent as u8, data.concat())
             }
+            Self::Common(defect) => format!("common {}", *defect as u8),
+            Self::Error(error) => format!("error {error}"),
             Self::Request(name) => format!("request {name}"),
             Self::Assertion(message) => format!("assertion {}", message.as_str()),
             Self::Server(message) => format!("server {}", message.as_str()),
@@ -69,6 +82,7 @@ impl Identity {
 pub(super) fn group(results: &[SeedResult]) -> BTreeMap<Identity, Vec<Occurrence<'_>>> {
     let all = occurrences(results);
     let mut identities = identities(&all);
+    join_defects(&all, &mut identities);
     join_loops(&all, &mut identities);
     join_consequences(&all, &mut identities);
     let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
@@ -108,6 +122,30 @@ fn identities(all: &[Occurrence<'_>]) -> Vec<Identity> {
         _ => own(it),
     };
     all.iter().map(identity).collect()
+}
+
+/// Equal effects have one defect if they share their operation, the request that the fault has met,
+/// or that request's command and functions. Lines don't count, since they change with each edit.
+fn join_defects(all: &[Occurrence<'_>], identities: &mut [Identity]) {
+    let mut firsts = BTreeMap::new();
+    for (index, effect) in
+        all.iter().enumerate().filter_map(|(index, it)| Some((index, it.result.effect()?)))
+    {
+        let Site { request, functions, .. } = &effect.site;
+        let at = |site: String| Identity::of_effect(&Effect { operation: site, ..effect.clone() });
+        let written = if effect.is_of_whole_operation() { &[][..] } else { &effect.remains };
+
+        let mut keys = vec![(Identity::of_effect(effect), None)];
+        if let Some(request) = request {
+            keys.push((at(request.clone()), Some(written)));
+            let command = name::commands(request).next().filter(|_| !functions.is_empty());
+            keys.extend(command.map(|it| (at(format!("{it} {functions:?}")), Some(written))));
+        }
+        for key in keys {
+            let first = *firsts.entry(key).or_insert(index);
+            join(identities, index, first);
+        }
+    }
 }
 
 /// An assertion in a loop has a message for each input. Messages that it has reported together get

@@ -1,4 +1,4 @@
-use glomers_data::DataCheck;
+use glomers_data::{CommonDefect, DataCheck, Deviation, Difference, Site};
 use glomers_verdict::cases::samples::{after_request, failure, half_done};
 
 use super::*;
@@ -149,4 +149,60 @@ fn accepting_a_case_hides_no_exit_in_a_result_without_problems() {
     let seed = SeedResult { cases, ..result(0, 1, Some("node-exited")) };
     let acceptance = Acceptance(CaseRow::of(std::slice::from_ref(&seed))[0].entries.clone());
     assert_eq!(acceptance.filter(&seed).validity, Verdict::Invalid);
+}
+
+/// An effect on `balance`, after a fault at a request that these functions have sent.
+fn effect_at(operation: &str, deviation: Deviation, site: Site, written: &str) -> Vec<CaseResult> {
+    let differences =
+        vec![Difference { table: "balance".into(), field: None, deviation, counts: None }];
+    let effect =
+        Effect::new(operation.into(), false, Vec::new(), differences, vec![written.into()]);
+    let cause = Some(Cause::Effect(Effect { site, ..effect }));
+    vec![CaseResult { cause, ..CaseResult::new("case", Reason::Effect) }]
+}
+
+fn site(request: &str, functions: &[&str]) -> Site {
+    let functions = functions.iter().map(|it| (*it).to_owned()).collect();
+    Site { request: Some(request.to_owned()), functions, common_defect: None }
+}
+
+#[test]
+fn one_defect_is_one_row_in_all_its_operations() {
+    let twice = |operation, site| effect_at(operation, Deviation::Repeated, site, "balance");
+    let results = seeds([
+        twice("POST /deposit", site("INCR a", &["credit"])),
+        twice("POST /refund", site("INCR a", &[])),
+        twice("POST /bonus", site("INCR b", &["credit"])),
+        twice("POST /fee", site("INCR c", &["charge"])),
+    ]);
+    assert_eq!(grouped(&results), [vec![0, 1, 2], vec![3]]);
+    let row = &CaseRow::of(&results)[0];
+    assert!(row.facts().contains(&("also in", "POST /refund and POST /bonus".to_owned())));
+
+    let acceptance = Acceptance(CaseRow::of(&results[..1]).remove(0).entries);
+    let is_left = |index: usize| !CaseRow::of(&[acceptance.filter(&results[index])]).is_empty();
+    assert_eq!([1, 3].map(is_left), [false, true], "an entry covers its request in a new route");
+}
+
+#[test]
+fn operations_that_stop_after_different_writes_are_different_rows() {
+    let stopped =
+        |operation, written| effect_at(operation, Deviation::Missing, site("INCR a", &[]), written);
+    let results =
+        seeds([stopped("POST /a", "log"), stopped("POST /b", "debit"), stopped("POST /c", "log")]);
+    assert_eq!(grouped(&results), [vec![0, 2], vec![1]]);
+}
+
+#[test]
+fn interrupted_calls_are_one_row_but_are_accepted_per_function() {
+    let interrupted = |function, request| {
+        let site = Site { common_defect: Some(CommonDefect::Interruption), ..site(request, &[]) };
+        effect_at(function, Deviation::Missing, site, "debit")
+    };
+    let other = effect_at("POST /a", Deviation::Repeated, Site::default(), "balance");
+    let results = seeds([interrupted("pay()", "INCR a"), interrupted("clean()", "DEL b"), other]);
+    assert_eq!(grouped(&results), [vec![2], vec![0, 1]]);
+
+    let acceptance = Acceptance(CaseRow::of(&results[..1]).remove(0).entries);
+    assert_eq!(CaseRow::of(&[acceptance.filter(&results[1])]).len(), 1);
 }

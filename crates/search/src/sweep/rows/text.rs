@@ -102,10 +102,15 @@ impl CaseRow {
         let has_cases = self.cases.iter().any(|case| case != case_name::WHOLE);
         let case = Vec::from_iter(has_cases.then(|| ("case", list(&self.cases, 2))));
         let fault = vec![("fault", self.fault.clone())];
+        let others = vec![("also in", list(&self.other_operations, MAX_LINES))];
+        let error = match &self.cause {
+            Some(Cause::Error(error)) => vec![("error", error.clone())],
+            _ => Vec::new(),
+        };
         let why = Vec::from_iter(self.why().map(|reason| ("why", reason.to_owned())));
         let mut lines = match self.effect() {
-            Some(_) => [self.writes(), fault, case, self.message_lines(), why].concat(),
-            None => [case, self.message_lines(), fault, why].concat(),
+            Some(_) => [self.writes(), fault, others, case, self.message_lines(), why].concat(),
+            None => [error, case, self.message_lines(), fault, why].concat(),
         };
         lines.retain(|(_, line)| !line.is_empty());
         lines
@@ -145,7 +150,14 @@ impl CaseRow {
         let strings = |texts: &[String]| Value::Vector(texts.iter().map(Value::string).collect());
         let cause = self.cause.as_ref().map(|cause| match cause {
             Cause::Request(name) => ("request", Value::string(name)),
-            Cause::Effect(effect) => ("effect", effect_value(effect, strings(&self.other_writes))),
+            Cause::Error(error) => ("error", Value::string(error)),
+            Cause::Effect(effect) => (
+                "effect",
+                effect_value(
+                    effect,
+                    [&self.other_writes, &self.other_operations].map(|it| strings(it)),
+                ),
+            ),
         });
         let entries = [
             ("name", Value::string(&self.name)),
@@ -163,7 +175,7 @@ impl CaseRow {
     }
 }
 
-fn effect_value(effect: &Effect, other_writes: Value) -> Value {
+fn effect_value(effect: &Effect, [other_writes, other_operations]: [Value; 2]) -> Value {
     let write = |it: &Write| Value::record([("name", &*it.name), ("outcome", it.outcome.name())]);
     let difference = |it: &Difference| {
         Value::record([
@@ -180,6 +192,7 @@ fn effect_value(effect: &Effect, other_writes: Value) -> Value {
         ("differences", Value::Vector(effect.differences.iter().map(difference).collect())),
         ("writes", Value::Vector(effect.writes.iter().map(write).collect())),
         ("other-writes", other_writes),
+        ("other-operations", other_operations),
     ])
 }
 

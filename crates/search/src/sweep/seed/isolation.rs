@@ -9,6 +9,7 @@ use glomers_run::test_host::CaseRun;
 use super::Seed;
 use crate::executor::ExecuteError;
 use crate::service::profile::expectations;
+use crate::service::survey::Survey;
 
 /// Where the results don't show which case reaches a point, this many are tried.
 const MAX_CANDIDATES: usize = 64;
@@ -23,8 +24,9 @@ impl Seed {
         let (suite, trial) = (Plan::clone(&self.plan), self.trial.clone());
         let point = trial.as_ref().and_then(|trial| trial.point.as_ref());
         let mut earlier_repetitions = 0..point.map_or(0, |point| point.context.repetition);
+        let needs_stacks = self.setup.survey().is_ok_and(Survey::has_workers_in_test);
         for name in std::mem::take(&mut self.cases).into_iter().take(MAX_CANDIDATES) {
-            let alone = &*self.setup.baselines.of_case(&name, execute)?;
+            let alone = &*self.setup.baselines.of_case(&name, needs_stacks, execute)?;
             if !self.passes_alone(&name, &alone.test.cases) {
                 continue;
             }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::{env, fs, io};
+use std::{env, fs, io, slice};
 
 use glomers_launcher::pattern;
 
@@ -57,6 +57,8 @@ pub(super) fn build(words: &[String]) -> io::Result<()> {
         }
     }
 
+    let scratch = tempfile::tempdir_in(suites::folder()?)?;
+    let marks = overlay_of_marks(scratch.path(), &build_flags)?;
     let mut suites = Vec::new();
     for (package, selected) in packages {
         let mut suite = Suite {
@@ -68,7 +70,11 @@ pub(super) fn build(words: &[String]) -> io::Result<()> {
             ..Suite::default()
         };
         suite.program = suites::folder()?.join(suite.file_stem()).with_extension("test");
-        package.compile(&build_flags, &suite.program)?;
+        // The marks know no types, so an unusual function may not compile with them.
+        let marked = marks.as_ref().map(|flag| [&build_flags[..], slice::from_ref(flag)].concat());
+        if marked.is_none_or(|flags| package.compile(&flags, &suite.program).is_err()) {
+            package.compile(&build_flags, &suite.program)?;
+        }
         suites.push(suite);
     }
     suites::write(&suites)
@@ -137,6 +143,19 @@ fn with_value(known: &str, flag: &str, rest: &mut impl Iterator<Item = String>) 
         return Some(format!("{flag}={}", rest.next().unwrap_or_default()));
     }
     Some(flag.to_owned())
+}
+
+/// Writes the project's files with marks to a folder, and returns the flag that selects them. Go
+/// takes only one overlay, so there is none if the user has one.
+fn overlay_of_marks(folder: &Path, build_flags: &[String]) -> io::Result<Option<String>> {
+    let has_overlay = build_flags.iter().any(|flag| flag.starts_with("-overlay"));
+    if has_overlay || env::var_os("GLOMERS_TEST_CODE").is_none() {
+        return Ok(None);
+    }
+    let data = PathBuf::from(env::var_os("GLOMERS_DATA_DIR").unwrap_or_default());
+    let folder = folder.canonicalize()?;
+    output_of(Command::new("go").arg("run").arg(data.join("glomers_overlay.go")).arg(&folder))?;
+    Ok(Some(format!("-overlay={}", folder.join("overlay.json").display())))
 }
 
 /// The test flags in `GOFLAGS`. Go applies the build flags there by itself.

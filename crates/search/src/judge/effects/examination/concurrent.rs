@@ -71,16 +71,23 @@ impl<'a> Examination<'a, '_> {
     /// The indices of the concurrent requests that have succeeded, although others have failed.
     pub(super) fn acknowledged_steps(&self) -> BTreeSet<usize> {
         let steps = self.steps();
-        let mut successes = Vec::from_iter(self.encounter.attempts());
-        successes.retain(|attempt| has_succeeded(attempt, steps));
-        let mut has_success = |step: &Step<'_>| {
-            let own = successes.iter().position(|it| it.exchange.digest == step.exchange.digest);
+        let attempts = self.encounter.attempts();
+        let mut successes = Vec::from_iter(attempts.iter().filter(|it| has_succeeded(it, steps)));
+        // The marks of one function are equal, but none is ever retried.
+        let mut has_success = |index: usize| {
+            if self.encounter.is_call() {
+                return attempts
+                    .get(index)
+                    .is_some_and(|it| has_succeeded(it, &steps[index..=index]));
+            }
+            let own =
+                successes.iter().position(|it| it.exchange.digest == steps[index].exchange.digest);
             own.map(|position| successes.swap_remove(position)).is_some()
         };
-        let indices = BTreeSet::from_iter((0..steps.len()).filter(|it| has_success(&steps[*it])));
+        let indices = BTreeSet::from_iter((0..steps.len()).filter(|it| has_success(*it)));
 
         // If all have the usual status, the test has rejected one of them.
-        let is_partial = indices.len() < steps.len() && !self.encounter.is_direct(self.stores);
+        let is_partial = indices.len() < steps.len() && !steps[0].is_to_store(self.stores);
         if is_partial { indices } else { BTreeSet::new() }
     }
 
@@ -95,7 +102,7 @@ impl<'a> Examination<'a, '_> {
         let last_sent = steps.iter().map(Step::at).max();
         BTreeSet::from_iter(connections).len() == steps.len()
             && steps.iter().all(|step| step.replied_at() > last_sent)
-            && !self.encounter.is_direct(self.stores)
+            && !steps[0].is_to_store(self.stores)
     }
 
     fn compare_with_each_choice(

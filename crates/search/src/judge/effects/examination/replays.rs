@@ -28,7 +28,12 @@ impl<'a> Examination<'a, '_> {
         // have started its timeout long before the cut.
         if self.grace.is_none() {
             let cut = self.cut_after();
-            let report = self.baselines.run(cut.plan_of_report(wait), self.runs)?;
+            let mut report = self.baselines.run(cut.plan_of_report(wait), self.runs)?;
+            if let Some(end) = report.wait_cut_short_at {
+                let mut plan = cut.plan_of_report(Wait::Until(end));
+                plan.test_rules.intervention.max_requests = None;
+                report = self.baselines.run(plan, self.runs)?;
+            }
             self.grace = cut.timeout_in(&report, wait).map(|timeout| timeout / 2);
         }
         if let Some(timeout) = self.faulted_cut().timeout_in(&*self.faulted_replay(wait)?, wait) {
@@ -43,13 +48,15 @@ impl<'a> Examination<'a, '_> {
 
     /// When the faults have ended, and the test is held in both runs.
     pub(super) fn calm_since(&self) -> Duration {
-        let ends = self.run.faults.iter().map(|fault| fault.period().end);
-        ends.fold(self.faulted_cut().at.max(self.cut_after().at), Duration::max)
+        let Cut { at, healed_at, .. } = self.faulted_cut();
+        at.max(healed_at).max(self.cut_after().at)
     }
 
     pub(super) fn faulted_cut(&self) -> Cut<'a> {
         let at = self.encounter.actual.after(self.encounter.operation.actual_end);
-        Cut { plan: self.faulted_plan, run: self.run.account, at, ..self.cut_after() }
+        let ends = self.run.faults.iter().map(|fault| fault.period().end);
+        let healed_at = ends.max().unwrap_or_default();
+        Cut { plan: self.faulted_plan, run: self.run.account, at, healed_at, ..self.cut_after() }
     }
 
     pub(super) fn cut_after(&self) -> Cut<'a> {
@@ -59,6 +66,7 @@ impl<'a> Examination<'a, '_> {
             run: self.usual_run,
             layout: self.layout,
             at,
+            healed_at: Duration::ZERO,
             grace: self.grace,
         }
     }
@@ -70,12 +78,17 @@ impl<'a> Examination<'a, '_> {
     /// A replay without the fault, which the seeds of a sweep share.
     pub(super) fn replay(&mut self, cut: Cut<'_>, wait: Wait) -> Result<Arc<Account>, Stop> {
         let replay = self.baselines.run(cut.plan(wait), self.runs)?;
-        if cut.is_repeated_in(&replay) { Ok(replay) } else { Err(Abort::Diverged.into()) }
+        self.checked(cut, replay)
     }
 
     pub(super) fn faulted_replay(&mut self, wait: Wait) -> Result<Arc<Account>, Stop> {
         let cut = self.faulted_cut();
         let replay = self.runs.execute(cut.plan(wait))?;
+        self.checked(cut, replay)
+    }
+
+    fn checked(&mut self, cut: Cut<'_>, replay: Arc<Account>) -> Result<Arc<Account>, Stop> {
+        self.check.gaps.extend(replay.wait_cut_short_at.map(|_| Gap::ShortWait));
         if cut.is_repeated_in(&replay) { Ok(replay) } else { Err(Abort::Diverged.into()) }
     }
 

@@ -1,5 +1,5 @@
 use glomers_run::requests::Reply;
-use glomers_run::requests::samples::request;
+use glomers_run::requests::samples::{call, request};
 use glomers_run::test_host::samples::passed_case;
 use glomers_workloads::test_program::case_name;
 
@@ -27,7 +27,8 @@ fn steps(exchanges: &[Exchange]) -> Steps<'_> {
 fn end_of_first(usual: &str, actual: &str, case_end_s: u64) -> (usize, bool) {
     let (usual, actual) = (exchanges(usual), exchanges(actual));
     let case = passed_case(case_name::WHOLE, Duration::ZERO..Duration::from_secs(case_end_s));
-    let found = Operation::find(&steps(&usual), &steps(&actual), REACTION_TIME, &case).unwrap();
+    let found =
+        Operation::find(&steps(&usual), &steps(&actual), REACTION_TIME, &case, &[]).unwrap();
     (found.actual_end, found.has_rejoined)
 }
 
@@ -67,7 +68,8 @@ fn a_request_in_flight_at_the_estimated_start_of_a_case_shows_its_layout() {
     all[1].request.src = TEST.into();
     let run = Account { exchanges: all, ..Account::default() };
 
-    let layout = |start| Layout::of(&run, &passed_case("a", start..Duration::MAX), Duration::MAX);
+    let layout =
+        |start| Layout::of(&run, &passed_case("a", start..Duration::MAX), Duration::MAX, &[]);
     assert_eq!(layout(Duration::from_micros(6)), Layout::Embedded);
     assert_eq!(layout(Duration::from_secs(3)), Layout::Remote);
 }
@@ -96,4 +98,45 @@ fn a_port_that_is_called_during_a_request_is_a_mock() {
     assert_eq!(mock_ports(&[exchange(80, 0, Some(3)), exchange(80, 1, Some(2))]), [0; 0]);
     assert_eq!(mock_ports(&[exchange(80, 0, Some(1)), exchange(81, 2, Some(3))]), [0; 0]);
     assert_eq!(mock_ports(&[exchange(80, 0, None), exchange(81, 2, Some(3))]), [0; 0]);
+}
+
+/// Where the first request ends, if it goes to a store and loses its reply.
+fn end_of_unmarked(usual: &[&str], actual: &[&str]) -> usize {
+    let [usual, mut actual] = [usual, actual]
+        .map(|all| Vec::from_iter((0..).zip(all).map(|(second, text)| request(text, second))));
+    actual[0].reply = None;
+    let (case, stores) =
+        (passed_case("a", Duration::ZERO..Duration::MAX), [usual[0].request.dest.clone()]);
+    Operation::find(&steps(&usual), &steps(&actual), REACTION_TIME, &case, &stores)
+        .unwrap()
+        .actual_end
+}
+
+#[test]
+fn the_retry_of_an_unmarked_request_is_a_further_copy_of_its_bytes() {
+    assert_eq!(end_of_unmarked(&["INCR a", "GET a"], &["INCR a", "PING", "INCR a", "GET a"]), 3);
+    assert_eq!(end_of_unmarked(&["EXEC", "EXEC"], &["EXEC", "PING", "EXEC", "EXEC"]), 3);
+    assert_eq!(end_of_unmarked(&["EXEC", "EXEC"], &["EXEC", "PING", "EXEC"]), 1);
+    assert_eq!(end_of_unmarked(&["INCR a", "GET a"], &["INCR a", "INCR b", "GET a"]), 1);
+}
+
+#[test]
+fn the_next_call_of_a_function_is_no_retry() {
+    let usual = [call("pay()", 0..1), call("get()", 2..3)];
+    let mut actual = [call("pay()", 0..1), call("pay()", 2..3), call("get()", 4..5)];
+    actual[0].reply.as_mut().unwrap().status = Status::Refusal;
+    let case = passed_case("a", Duration::ZERO..Duration::MAX);
+    let found = Operation::find(&steps(&usual), &steps(&actual), REACTION_TIME, &case, &[]);
+    assert_eq!(found, Some(Operation { usual: 0..1, actual_end: 1, has_rejoined: false }));
+}
+
+#[test]
+fn a_request_to_a_remote_application_is_an_operation_between_calls() {
+    let mut all =
+        vec![call("seed()", 0..2), request("INSERT", 1), request("POST", 3), request("SELECT", 4)];
+    (all[2].request.dest, all[3].request.src) = ("api".into(), "api".into());
+    let run = Account { exchanges: all, ..Account::default() };
+    let case = passed_case("a", Duration::ZERO..Duration::MAX);
+    let layouts = [2, 5].map(|second| Layout::of(&run, &case, Duration::from_secs(second), &[]));
+    assert_eq!(layouts, [Layout::Embedded, Layout::Remote]);
 }
