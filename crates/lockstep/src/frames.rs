@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use crate::net::ConnectionId;
 
 /// A runtime whose stacks can't be read announces them with a write to this descriptor, which no
-/// process has. The first line is the descriptor of the socket to which the thread writes next. Each
-/// further one is a frame: its line, its function and its file, with a tab between them.
+/// process has. The first line is the descriptor of the socket to which the thread writes next.
+/// Each further one is a frame: its line, its function and its file, with a tab between them.
 pub const STACK_DESCRIPTOR: i32 = i32::MAX;
 
 /// One call on a stack, as a program or its debug information names it. Lists of frames begin with

@@ -189,8 +189,8 @@ impl World {
         self.records.stacks.get_or_insert_default().clone()
     }
 
-    /// Gives payloads their stacks, from this long after the first operation on. Until then, a cache
-    /// can answer for the programs.
+    /// Gives payloads their stacks, from this long after the first operation on. Until then, a
+    /// cache can answer for the programs.
     pub fn read_stacks_after(&mut self, delay: Duration) {
         self.record_stacks();
         self.records.stack_delay = delay;

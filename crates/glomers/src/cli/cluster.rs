@@ -23,7 +23,7 @@ use glomers_world::exec_filter::ExecFilter;
 
 use super::error::CliError;
 use super::terminal::output;
-use crate::execution::{TestError, virtual_run};
+use crate::execution::{TestError, caches, virtual_run};
 use crate::project::expansion::{Expansion, expand};
 use crate::project::{self, git};
 use crate::text::docker;
@@ -150,6 +150,8 @@ pub(super) fn build(file: &ClusterFile, is_quiet: bool) -> Result<(), CliError> 
         output::note("Building the tests");
     }
 
+    // The cache can't tell the programs of an earlier build from the new ones.
+    caches::leave_thread();
     let signal = signals::watch();
     let result = project::build::run(&command, file.path.parent().unwrap_or(&file.path), signal);
     if signal.load(Ordering::Relaxed) != 0 {

@@ -184,7 +184,8 @@ impl Runner {
             .chain(self.files_of_servers())
     }
 
-    /// The same for the project's own servers, which are likely to have the language of their tests.
+    /// The same for the project's own servers, which are likely to have the language of their
+    /// tests.
     pub(super) fn files_of_servers(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
         STACKS_IN_NODE.into_iter().filter(|_| self.is_javascript).map(file)
     }

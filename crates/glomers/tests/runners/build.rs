@@ -75,3 +75,17 @@ func TestFlags(t *testing.T) {
     sandbox.glomers(ONE_RUN).expect_code(0);
     assert!(sandbox.read("node-logs/test.log").contains("--- PASS: TestFlags"));
 }
+
+#[test]
+#[ignore = "needs Redis and Go"]
+fn init_runs_each_package_that_it_has_built() {
+    // The second package fails, since it lacks the file `word`.
+    let files = [
+        ("go.mod", "module bank\n"),
+        ("orders/bank_test.go", include_str!("bank_test.go")),
+        ("orders/word", "first"),
+        ("refunds/bank_test.go", include_str!("bank_test.go")),
+    ];
+    let Some(sandbox) = super::project(("go", "version"), &files) else { return };
+    sandbox.glomers("init").expect_code(0).expect_said(&["1 case in ./orders passes"]);
+}

@@ -1,7 +1,8 @@
 //! The runners mark each call from test code into the project.
 //!
-//! Each suite in the folder `calls` prepares its data with a request of its own, calls a method that
-//! makes two writes, and then a function that reads. With `ATOMIC`, the method makes one write.
+//! Each suite in the folder `calls` prepares its data with a request of its own, calls a method
+//! that makes two writes, and then a function that reads. With `ATOMIC`, the method makes one
+//! write.
 
 use serde_json::Value;
 

@@ -63,7 +63,8 @@ fn the_clients_of_flask_and_starlette_have_marks() {
 #[test]
 #[ignore = "needs Redis, Ruby and Rack::Test"]
 fn the_client_of_rack_has_marks() {
-    const SUITE: &str = "require 'minitest/autorun'\nrequire 'rack/test'\nrequire_relative '../bank'\n\
+    const SUITE: &str = "require 'minitest/autorun'\nrequire 'rack/test'\n\
+        require_relative '../bank'\n\
         class RackTest < Minitest::Test\ninclude Rack::Test::Methods\n\
         def app = ->(_) { add('first') && [201, {}, []] }\n\
         def test_pay = assert(post('/pay').created?)\nend";

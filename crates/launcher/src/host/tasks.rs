@@ -41,6 +41,7 @@ struct Execution {
     request: Value,
     process: Process,
     start: Instant,
+    exact_start: Duration,
 }
 
 impl Tasks {
@@ -167,7 +168,7 @@ impl Execution {
     ) -> io::Result<Self> {
         let mut process = Process::start(command, is_root, stdin)?;
         process.cases = cases;
-        Ok(Self { request: Value::Null, process, start: clock::now() })
+        Ok(Self { request: Value::Null, process, start: clock::now(), exact_start: clock::exact() })
     }
 
     /// Gives it all of its standard input. It may have ended without reading that.
@@ -193,7 +194,7 @@ impl Execution {
     fn advance(&mut self, has_signal: bool) -> io::Result<bool> {
         let status = if has_signal { self.process.child.try_wait()? } else { None };
         if let Some(cases) = &mut self.process.cases {
-            cases.now_us = (clock::now() - self.start).as_micros() as u64;
+            cases.now_us = (clock::exact() - self.exact_start).as_micros() as u64;
         }
         self.process.copy_output()?;
         if status.is_none() && !self.time_left().is_zero() {

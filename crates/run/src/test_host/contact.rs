@@ -28,7 +28,7 @@ use crate::requests::MIN_WAIT;
 
 /// All datagrams count as one connection.
 pub(super) const DATAGRAMS: u64 = u64::MAX;
-/// The launcher's times are rounded, and each read advances its clock.
+/// The launcher's times are rounded.
 pub(super) const CLOCK_ERROR: Duration = Duration::from_micros(5);
 
 /// The traffic of the executions in progress. Each list is in the order of time.

@@ -1,7 +1,8 @@
 //! The rulings on a case whose marked calls have met a planned fault.
 //!
 //! The marks say what the code under test has told the test, and the data says what it has done. If
-//! both are right, an assertion only shows that the test expected no fault, and needs no experiment.
+//! both are right, an assertion only shows that the test expected no fault, and needs no
+//! experiment.
 
 use std::time::Duration;
 
@@ -25,6 +26,8 @@ use crate::executor::ExecuteError;
 pub(super) struct Calls<'a> {
     case: &'a CaseRun,
     is_background: bool,
+    /// Whether the data was compared in full, and has no anomaly.
+    has_right_data: bool,
     /// When the first one returned the error of its connection.
     interrupted_at: Option<Duration>,
     /// When the first one failed in any way, although it does not without the fault.
@@ -46,10 +49,12 @@ pub(super) fn has_other_error(plan: &Plan, run: &Account) -> bool {
 
 impl<'a> Calls<'a> {
     /// `None` unless the case that the fault has met at `start` has failed, and has marked calls.
+    /// `right_data` is the comparison, if that has found no anomaly.
     pub(super) fn after(
         start: Duration,
         plan: &Plan,
         run: &'a Account,
+        right_data: Option<&DataCheck>,
         baselines: &Baselines,
         runs: &mut Runs<'_>,
     ) -> Result<Option<Self>, ExecuteError> {
@@ -61,7 +66,7 @@ impl<'a> Calls<'a> {
         let usual =
             baselines.run(without_fault(&observing(plan, case.execution.index + 1), &[]), runs)?;
         let usual = case_at(&usual, start).map(|case| calls_of(case, &usual)).unwrap_or_default();
-        Ok(Some(Self::new(start, aim, case, run, &usual)))
+        Ok(Some(Self::new(start, aim, case, run, &usual, right_data)))
     }
 
     fn new(
@@ -70,6 +75,7 @@ impl<'a> Calls<'a> {
         case: &'a CaseRun,
         run: &'a Account,
         usual: &[&Exchange],
+        right_data: Option<&DataCheck>,
     ) -> Self {
         let calls = calls_of(case, run);
         let is_same = |one: &Exchange, other: &Exchange| one.request.name == other.request.name;
@@ -95,9 +101,13 @@ impl<'a> Calls<'a> {
         };
         let mut interrupted =
             failed.iter().filter(|it| it.call_end == Some(CallEnd::LostConnection));
+        // A short wait can't hide the write of a call.
+        let is_whole =
+            |it: &DataCheck| it.is_read && it.gaps.iter().all(|it| *it == Gap::ShortWait);
         Self {
             case,
             is_background: aim.is_background,
+            has_right_data: right_data.is_some_and(is_whole),
             interrupted_at: interrupted.next().map(|call| end(call)),
             failed_at: failed.first().map(|call| end(call)),
             other_error,
@@ -105,13 +115,28 @@ impl<'a> Calls<'a> {
         }
     }
 
-    /// The ruling on a failure, if it needs no experiment. `right_data` is the comparison, if that
-    /// has found no anomaly.
-    pub(super) fn rule(
+    /// Whether a failure gets a row even if it would otherwise count as an interruption.
+    pub(super) fn lists(&self, failure: &CaseFailure) -> bool {
+        self.rule(failure).is_some_and(|ruling| ruling.reason == Reason::OtherError)
+    }
+
+    /// The ruling on a failure. The `experiment` only runs if the calls and the data leave it open.
+    pub(super) fn rule_or(
         &self,
         failure: &CaseFailure,
-        right_data: Option<&DataCheck>,
-    ) -> Option<Ruling> {
+        experiment: impl FnOnce() -> Result<Ruling, ExecuteError>,
+    ) -> Result<Ruling, ExecuteError> {
+        if let Some(ruling) = self.rule(failure) {
+            return Ok(ruling);
+        }
+        let ruling = experiment()?;
+        if ruling.reason == Reason::Continued && self.has_reported(failure) {
+            return Ok(Ruling::new(failure.id, Reason::FailedRequest));
+        }
+        Ok(ruling)
+    }
+
+    fn rule(&self, failure: &CaseFailure) -> Option<Ruling> {
         if !self.case.failures.contains(failure) || failure.hangs || failure.traffic.is_refused {
             return None;
         }
@@ -121,16 +146,13 @@ impl<'a> Calls<'a> {
             return Some(Ruling { cause, ..Ruling::new(failure.id, Reason::OtherError) });
         }
 
-        // A short wait can't hide the write of a call.
-        let is_harmless = |gap: &Gap| *gap == Gap::ShortWait;
-        let is_right = right_data.is_some_and(|it| it.is_read && it.gaps.iter().all(is_harmless));
         let may_be_lost_work = self.is_background && !has_failed;
-        (is_right && !may_be_lost_work && !self.is_retried)
+        (self.has_right_data && !may_be_lost_work && !self.is_retried)
             .then(|| Ruling::new(failure.id, Reason::RightData))
     }
 
     /// Whether a call had told the test of the fault before this failure.
-    pub(super) fn has_reported(&self, failure: &CaseFailure) -> bool {
+    fn has_reported(&self, failure: &CaseFailure) -> bool {
         self.case.failures.contains(failure)
             && self.interrupted_at.is_some_and(|at| at <= failure.at)
     }
@@ -179,8 +201,8 @@ mod tests {
             let run = Account { exchanges, ..Account::default() };
             let case = failed_case("a", Duration::ZERO..Duration::from_secs(5));
             let aim = Aim { is_background: self.is_background, ..Aim::default() };
-            let calls = Calls::new(FAULT, &aim, &case, &run, &[&usual]);
-            calls.rule(&case.failures[0], self.data.as_ref()).map(|ruling| ruling.reason)
+            let calls = Calls::new(FAULT, &aim, &case, &run, &[&usual], self.data.as_ref());
+            calls.rule(&case.failures[0]).map(|ruling| ruling.reason)
         }
     }
 

@@ -58,31 +58,23 @@ pub(super) fn add_rulings(
             }
         }
     }
-    let calls = match faults.first() {
-        Some(fault) => Calls::after(fault.period().start, plan, &account, baselines, runs)?,
+    let right_data = check.as_ref().filter(|_| matches!(effect, KnownEffect::Harmless));
+    let calls = match faults.first().map(|fault| fault.period().start) {
+        Some(start) => Calls::after(start, plan, &account, right_data, baselines, runs)?,
         None => None,
     };
-    let right_data = check.as_ref().filter(|_| matches!(effect, KnownEffect::Harmless));
-    let by_calls = |failure: &CaseFailure| calls.as_ref()?.rule(failure, right_data);
-    let is_listed =
-        |it: &CaseFailure| by_calls(it).is_some_and(|it| it.reason == Reason::OtherError);
+    let is_listed = |failure: &CaseFailure| calls.as_ref().is_some_and(|it| it.lists(failure));
     let mut decided = of_failures(&replay, &account, is_listed, |failed| {
-        if failed.failure.is_cut_short {
-            return Ok(Ruling {
-                flaw: Some(Flaw::ShortWait),
-                ..Ruling::new(failed.failure.id, Reason::Hangs)
-            });
+        let failure = failed.failure.clone();
+        let experiment =
+            || Experiments::new(failed, effect.clone(), recovery, baselines, runs).conclude();
+        match &calls {
+            _ if failure.is_cut_short => {
+                Ok(Ruling { flaw: Some(Flaw::ShortWait), ..Ruling::new(failure.id, Reason::Hangs) })
+            }
+            Some(calls) => calls.rule_or(&failure, experiment),
+            None => experiment(),
         }
-        if let Some(ruling) = by_calls(&failed.failure) {
-            return Ok(ruling);
-        }
-        let is_reported = calls.as_ref().is_some_and(|it| it.has_reported(&failed.failure));
-        let ruling =
-            Experiments::new(failed, effect.clone(), recovery, baselines, runs).conclude()?;
-        Ok(match ruling.reason {
-            Reason::Continued if is_reported => Ruling::new(ruling.failure, Reason::FailedRequest),
-            _ => ruling,
-        })
     })?;
     if let KnownEffect::Anomaly(anomaly) = &effect
         && !decided.iter().any(|(_, ruling)| matches!(ruling.cause, Some(Cause::Effect(_))))
@@ -96,7 +88,8 @@ pub(super) fn add_rulings(
     Ok(check)
 }
 
-/// Each failure that is open or `is_listed`, with its ruling. Only those that are new get experiments.
+/// Each failure that is open or `is_listed`, with its ruling. Only those that are new get
+/// experiments.
 fn of_failures<'a>(
     replay: &'a Replay,
     account: &Arc<Account>,

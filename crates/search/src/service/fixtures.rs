@@ -60,23 +60,16 @@ pub(crate) fn remove_own_requests(
     stores: &BTreeSet<NodeId>,
     points: &mut Vec<Point>,
 ) -> Option<String> {
-    let is_of_project =
-        |it: &&Point| matches!(it.context.owner, Owner::Operation | Owner::Background);
-    let of_project = points.iter().filter(|point| is_test(&point.src)).filter(is_of_project);
+    let of_project = points.iter().filter(|it| is_test(&it.src) && it.context.owner.is_project());
     // If only test code calls a store, that store is the subject.
     let used = &BTreeSet::from_iter(of_project.map(|point| point.dest.clone())) & stores;
     let bypassed = bypassed_stores(hosts, baseline);
     let is_own = |point: &mut Point| {
-        is_test(&point.src)
-            && (is_wipe(&point.words)
-                || match point.context.owner {
-                    Owner::Test => {
-                        used.contains(&point.dest) && !name::is_route(&point.words)
-                            || bypassed.contains(&point.dest)
-                    }
-                    Owner::Unknown | Owner::Background => bypassed.contains(&point.dest),
-                    Owner::Operation => false,
-                })
+        let owner = point.context.owner;
+        let is_fixture =
+            owner == Owner::Test && used.contains(&point.dest) && !name::is_route(&point.words);
+        let is_bypass = owner != Owner::Operation && bypassed.contains(&point.dest);
+        is_test(&point.src) && (is_wipe(&point.words) || is_fixture || is_bypass)
     };
 
     let own = points.extract_if(.., is_own).filter(|point| point.context.owner == Owner::Test);

@@ -130,9 +130,7 @@ impl<'a> Ranking<'a> {
             writing_work: writes.map(work_of).collect(),
             entrances: own.iter().map(|point| &point.dest).collect(),
             has_remote_application: !others.is_empty(),
-            has_owners: own
-                .iter()
-                .any(|it| matches!(it.context.owner, Owner::Operation | Owner::Background)),
+            has_owners: own.iter().any(|it| it.context.owner.is_project()),
             is_fragile,
             covered: BTreeSet::new(),
         }
@@ -176,7 +174,7 @@ impl<'a> Ranking<'a> {
             (ends_test && self.is_fragile, 8),
             (point.context.is_routine, 10),
             (point.after_kill_of.is_some(), 10),
-            (self.lacks_owner(point), 10),
+            (self.lacks_owner(point) || point.context.owner == Owner::Unmarked, 10),
         ];
         let applicable = penalties.into_iter().filter(|(applies, _)| *applies);
         point.context.repetition + applicable.map(|(_, penalty)| penalty).sum::<usize>()

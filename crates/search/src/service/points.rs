@@ -288,6 +288,7 @@ fn owner(request: &Entry, enclosing: Option<&Entry>) -> Owner {
     match enclosing {
         Some(call) if call.is_call() && has_project_code && !has_test_code => Owner::Background,
         Some(_) => Owner::Operation,
+        None if has_project_code && *has_test_code => Owner::Unmarked,
         None if has_project_code || request.src.as_str() != TEST => Owner::Background,
         None if *has_test_code => Owner::Test,
         None => Owner::Unknown,

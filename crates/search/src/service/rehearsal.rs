@@ -15,8 +15,8 @@ use crate::judge::Run;
 
 /// What to do about a suite that commits nothing.
 pub const COMMIT_ADVICE: &str = "If the tests roll back their transactions, choose ones that \
-    commit, such as those with Rails' \
-    `use_transactional_tests = false`, or Spring's tests without @Transactional.";
+    commit: in Rails, those with `use_transactional_tests = false`, and in Spring, those without \
+    @Transactional.";
 
 /// The run of a suite without faults.
 #[derive(Debug)]

@@ -43,8 +43,8 @@ pub struct Survey {
 }
 
 impl Survey {
-    /// Whether the test's host does work in the background. Only stacks tell its requests from those
-    /// of a concurrent call.
+    /// Whether the test's host does work in the background. Only stacks tell its requests from
+    /// those of a concurrent call.
     pub(crate) fn has_workers_in_test(&self) -> bool {
         self.points
             .iter()
@@ -112,7 +112,16 @@ pub(crate) enum Owner {
     Test,
     /// A request of the test, or a marked call.
     Operation,
+    /// The test has entered the project without a mark, as through a hook of an ORM.
+    Unmarked,
     Background,
+}
+
+impl Owner {
+    /// Whether the request is known to be one of the code under test.
+    pub(crate) fn is_project(self) -> bool {
+        !matches!(self, Self::Unknown | Self::Test)
+    }
 }
 
 /// Where a point occurs.
@@ -133,7 +142,8 @@ pub(crate) struct Context {
     pub(crate) within: Option<String>,
     #[serde(default)]
     pub(crate) owner: Owner,
-    /// What the stack of its first occurrence has: a file of test code, and functions of the project.
+    /// What the stack of its first occurrence has: a file of test code, and functions of the
+    /// project.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) test_file: Option<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

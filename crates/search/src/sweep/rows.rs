@@ -224,7 +224,8 @@ impl CaseRow {
     }
 }
 
-/// One entry for the cause in each operation, and one for the planned faults that had only its message.
+/// One entry for the cause in each operation, and one for the planned faults that had only its
+/// message.
 fn entries(all: &[Occurrence<'_>]) -> Vec<Accepted> {
     let has_cause = all.iter().any(|it| it.result.cause.is_some());
     let (unexplained, explained): (Vec<_>, Vec<_>) = all.iter().partition(|it| {

@@ -12,6 +12,7 @@ use glomers_check::{Mode, Validity};
 use glomers_platform::{atomic_file, shell, system};
 use glomers_protocol::text::{count, escape, list};
 use glomers_run::CheckedPlan;
+use glomers_search::executor::ExecuteError;
 use glomers_search::service::baseline::ProbeError;
 use glomers_search::service::rehearsal::COMMIT_ADVICE;
 
@@ -27,6 +28,7 @@ use crate::cli::exit::ExitStatus;
 use crate::cli::settings::Settings;
 use crate::cli::terminal::output;
 use crate::cli::terminal::verdict::Format;
+use crate::execution::caches;
 use crate::project::init::{self, Draft, Files, Recipe};
 use crate::text::wrap;
 
@@ -83,7 +85,13 @@ impl InitArguments {
 
         let recipes =
             init::read(&project.root, self.from.as_deref(), &self.command).map_err(escaped)?;
-        let Outcome { mut draft, result } = project.try_recipes(recipes)?;
+        let outcome = project.try_recipes(recipes);
+        if caches::ledger().is_some_and(|ledger| ledger.is_spoiled()) {
+            // The command is repeated, and would take its draft for the user's file.
+            fs::remove_file(project.path()).map_err(unwritable)?;
+            return Err(ExecuteError::SpoiledCache.into());
+        }
+        let Outcome { mut draft, result } = outcome?;
         draft.is_finished = true;
         let files = project.write(&draft)?;
         report_remarks(&draft, &files);

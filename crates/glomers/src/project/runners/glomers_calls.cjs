@@ -21,6 +21,8 @@ const MAX_CAUSES = 8;
 const ownClasses = new Set(["", "default", "_default"]);
 /** Those of its asynchronous functions. */
 const ownFunctions = new Set();
+/** @type {Set<string>} The texts of its files. */
+const ownCode = new Set();
 /** @type {WeakMap<Function, Function>} */
 const proxies = new WeakMap();
 const visited = new WeakSet();
@@ -62,7 +64,7 @@ function finish(mark, target, call, realm) {
     return followers.get(result) ?? result;
   }
 
-  const onValue = (value) => mark.end(200)?.then(() => value) ?? visitResult(value, realm);
+  const onValue = (value) => mark.end(200)?.then(() => value) ?? visitInstance(value, realm);
   const onError = (error) => {
     const rethrow = () => {
       throw error;
@@ -86,10 +88,11 @@ function isOutermost(callee) {
  */
 function withMarks(target, name, realm) {
   function apply(_, self, values) {
-    const call = () => visitResult(Reflect.apply(target, self, values), realm);
+    const call = () => visitInstance(Reflect.apply(target, self, values), realm);
     if (!isPrepared() || !isOutermost(apply)) {
       return Reflect.apply(target, self, values);
     }
+    visitInstance(self, realm);
     if (returnsPromise.get(target) === false) {
       return call();
     }
@@ -156,7 +159,7 @@ function visit(object, realm, depth, isWanted = () => true) {
   for (const [key, { value, writable }] of Object.entries(Object.getOwnPropertyDescriptors(object))) {
     if (key !== "constructor") {
       visit(value, realm, key === "prototype" ? depth : depth + 1);
-      if (writable && typeof value === "function" && isWanted(value)) {
+      if (writable && typeof value === "function" && isWanted(value, key)) {
         object[key] = marked(value, prefix + key, realm);
       }
     }
@@ -167,15 +170,22 @@ function visit(object, realm, depth, isWanted = () => true) {
   }
 }
 
-/** A factory returns an object with further functions. Those that the test has passed in must stay. */
-function visitResult(result, realm) {
-  visit(result, realm, MAX_DEPTH, (method) => ownFunctions.has(method.name));
-  return result;
+/** A compiler changes the text of a function, but not its name. */
+function isOwnFunction(value, name) {
+  const text = Function.prototype.toString.call(value);
+  return ownFunctions.has(name) || [...ownCode].some((code) => code.includes(text));
+}
+
+/** A constructor or a factory gives an object further functions. Those that the test has passed in must stay. */
+function visitInstance(object, realm) {
+  visit(object, realm, MAX_DEPTH, isOwnFunction);
+  return object;
 }
 
 /** @param {string} file */
 function learnNames(file) {
   const code = existsSync(file) ? readFileSync(file, "utf8") : "";
+  ownCode.add(code);
   for (const [, name] of code.matchAll(/\b(?:class|function)\s+([A-Z]\w*)/g)) {
     ownClasses.add(name);
   }

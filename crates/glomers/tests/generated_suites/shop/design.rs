@@ -103,7 +103,8 @@ impl Design {
         }
     }
 
-    /// Whether its bug needs a retry of the test, which belongs only to a request and not to a call.
+    /// Whether its bug needs a retry of the test, which belongs only to a request and not to a
+    /// call.
     pub(super) fn needs_request(self) -> bool {
         self == Self::ClientRetry
     }

@@ -50,8 +50,8 @@ impl Encounter<'_> {
         &self.actual.all[self.operation.usual.start.min(end)..end]
     }
 
-    /// Whether the fault has met a request to one of these stores that no mark encloses. Nothing then
-    /// shows where the call of that request ends.
+    /// Whether the fault has met a request to one of these stores that no mark encloses. Nothing
+    /// then shows where the call of that request ends.
     pub(super) fn is_unmarked(&self, stores: &[NodeId]) -> bool {
         self.request().is_to_store(stores) && self.is_disturbed()
     }

@@ -69,7 +69,8 @@ impl Layout {
         let (mut last, mut busy_until) = (Self::Remote, Duration::ZERO);
         let begun = run.exchanges.iter().take_while(|it| it.request.at < until);
         for Exchange { request, reply, .. } in begun.filter(|it| it.request.src.as_str() == TEST) {
-            // The start of a case is only an estimate, so a request that is in flight then counts too.
+            // The start of a case is only an estimate, so a request that is in flight then counts
+            // too.
             let end = reply.map_or(request.at, |reply| reply.sent_at);
             if is_own(request) && case.period.start <= end {
                 (last, busy_until) = (Self::Embedded, busy_until.max(end));
@@ -165,8 +166,8 @@ impl<'a> Steps<'a> {
         Some(Self { all, layout, end })
     }
 
-    /// Drops the calls before `start` that are no operations in the `usual` run, which is equal until
-    /// then. `None` if one of its calls is none here, since it never ends.
+    /// Drops the calls before `start` that are no operations in the `usual` run, which is equal
+    /// until then. `None` if one of its calls is none here, since it never ends.
     pub(super) fn aligned_with(mut self, usual: &Steps<'_>, start: Duration) -> Option<Self> {
         let early_calls = |steps: &Steps<'_>| {
             let calls =
@@ -297,8 +298,8 @@ impl Operation {
     }
 }
 
-/// The index after the first answered copy of a lost request, from `start` on. The test may send the
-/// same request several times on purpose, so it must have more copies than without the fault.
+/// The index after the first answered copy of a lost request, from `start` on. The test may send
+/// the same request several times on purpose, so it must have more copies than without the fault.
 fn end_of_copy(
     lost: &Step<'_>,
     start: usize,

@@ -154,7 +154,10 @@ fn overlay_of_marks(folder: &Path, build_flags: &[String]) -> io::Result<Option<
     }
     let data = PathBuf::from(env::var_os("GLOMERS_DATA_DIR").unwrap_or_default());
     let folder = folder.canonicalize()?;
-    output_of(Command::new("go").arg("run").arg(data.join("glomers_overlay.go")).arg(&folder))?;
+    // `go run` would start it through the user's `-exec`.
+    let (source, program) = (data.join("glomers_overlay.go"), folder.join("glomers_overlay"));
+    output_of(Command::new("go").args(["build", "-o"]).arg(&program).arg(source))?;
+    output_of(Command::new(program).arg(&folder))?;
     Ok(Some(format!("-overlay={}", folder.join("overlay.json").display())))
 }
 
