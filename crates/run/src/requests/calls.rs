@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use glomers_plan::cluster_file::TEST;
+use glomers_protocol::NodeId;
 use glomers_wire::mark::{CallEnd, Mark};
 
 use super::{Entry, Exchange, MIN_WAIT};
@@ -17,7 +18,7 @@ impl Entry {
 /// Removes the marks of the calls that are no operations. Their requests stay.
 pub(super) fn keep_operations(entries: &mut Vec<Entry>, exchanges: &mut Vec<Exchange>) {
     let callers = exchanges.iter().map(|it| &it.request.src).filter(|it| it.as_str() != TEST);
-    let callers = BTreeSet::from_iter(callers.map(|host| host.as_str()));
+    let callers = BTreeSet::from_iter(callers.map(NodeId::as_str));
     let calls = (0..exchanges.len()).filter(|&index| exchanges[index].request.is_call());
     let others = calls.filter(|&index| !is_operation(exchanges, index, &callers));
     let others = BTreeSet::from_iter(others.map(|index| exchanges[index].request.exchange_key()));
