@@ -246,9 +246,11 @@ impl EndedExecution<'_> {
     }
 
     /// Converts a time of the report. The launcher may have started the execution late, but has
-    /// reported its end at once.
+    /// reported its end at once. Rounding never makes the result late, so a failure does not follow
+    /// a call of the same instant.
     fn time(&self, us: u64) -> Time {
-        let before_end = Duration::from_micros(self.report.elapsed_us.saturating_sub(us));
+        let before_end_us = self.report.elapsed_us.saturating_sub(us);
+        let before_end = Duration::from_micros(before_end_us + u64::from(before_end_us > 0));
         self.traffic.contact.nearest_event(self.holds.before(self.reported_at, before_end))
     }
 }
