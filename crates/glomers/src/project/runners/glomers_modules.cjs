@@ -107,7 +107,8 @@ vm.runInThisContext = (code, options) => {
 /** @param {string} file */
 function mappingOf(file) {
   const code = evaluated.get(file);
-  const inline = /sourceMappingURL=data:[^,]*base64,(\S+)\s*(\}\);?|\}\})?\s*$/.exec(code ?? "");
+  // Only the end of the runner's wrapper may follow it.
+  const inline = /sourceMappingURL=data:[^,]*base64,([\w+/=]+)[\s});]*$/.exec(code ?? "");
   if (inline) {
     return new Module.SourceMap(JSON.parse(Buffer.from(inline[1], "base64").toString()));
   }
