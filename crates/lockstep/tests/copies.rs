@@ -13,7 +13,7 @@ use tempfile::TempDir;
 use crate::requirements::skip;
 use crate::support::{
     Run, SECOND_NS, become_ordinary_user, children, drive, enter_container, is_root, race,
-    ran_in_own_process, within_limit,
+    ran_in_own_process, waiting, within_limit,
 };
 
 /// Keeps a sum in a file and in a variable, and has a child that outlives each line.
@@ -99,6 +99,11 @@ fn assert_racing_copies_agree(language: &'static str, steps: u64) {
 #[test]
 fn a_copy_has_the_files_the_children_and_the_ids_of_its_original() {
     within_limit(|| assert_copies_agree(&adder(), &lines(&["1\n", "2\n", "3\n"]), 1));
+}
+
+#[test]
+fn a_copy_has_the_event_that_its_original_has_not_taken() {
+    within_limit(|| assert_copies_agree(&waiting("pending-event"), &[], 1));
 }
 
 #[test]

@@ -203,12 +203,23 @@ static void named_pipe(void) {
   rmdir(directory);
 }
 
+// Sleeps while an event of an `epoll` is pending, as an event loop does in a blocking call.
+static void pending_event(void) {
+  int ends[2], set = epoll_create1(0);
+  struct epoll_event event = {.events = EPOLLIN};
+  pipe(ends);
+  epoll_ctl(set, EPOLL_CTL_ADD, ends[0], &event);
+  write(ends[1], "x", 1);
+  sleep(1);
+  say("epoll_wait", epoll_wait(set, &event, 1, 0));
+}
+
 static const struct {
   const char *name;
   void (*run)(void);
 } waits[] = {
     {"sockets", sockets}, {"semaphores", semaphores}, {"queues", queues}, {"locks", locks}, {"signal-files", signal_files},
-    {"calibrates", calibrates}, {"asks-again", asks_again}, {"named-pipe", named_pipe},
+    {"calibrates", calibrates}, {"asks-again", asks_again}, {"named-pipe", named_pipe}, {"pending-event", pending_event},
 };
 
 int main(int count, char **arguments) {

@@ -63,7 +63,11 @@ enum Kind {
     },
     Signals(Signals),
     /// A process adds its entries.
-    Epoll,
+    Epoll {
+        /// Whether reading an event consumes it: an entry is edge-triggered or one-shot.
+        has_edges: bool,
+        is_ready: bool,
+    },
 }
 
 /// Describes the open files of an original.
@@ -130,11 +134,15 @@ impl<'a> Collector<'a> {
         require(self.unclaimed_sets.is_empty(), "an epoll set watches a closed descriptor")?;
         sockets::pair_up(&mut self.saved.sockets, pairs)?;
         // Last, since a poll would drop the event of a signal that is pending for a signalfd.
-        let mut samples = self.samples.values().flatten();
-        let has_event = samples.any(|(file, index)| {
-            matches!(self.saved.all[*index].kind, Kind::Epoll) && has_event(file, libc::POLLIN)
-        });
-        require(!has_event, "it has not taken an event from an epoll set").map(|()| self.saved)
+        for (file, index) in self.samples.values().flatten() {
+            if let Kind::Epoll { has_edges, is_ready } = &mut self.saved.all[*index].kind {
+                *is_ready = has_event(file, libc::POLLIN);
+                // A copy finds the events of levels again, but not their order.
+                let is_repeatable = !*is_ready || !*has_edges && take_events(file) == Ok(1);
+                require(is_repeatable, "it has not taken the events of an epoll set")?;
+            }
+        }
+        Ok(self.saved)
     }
 
     fn push(&mut self, flags: OFlag, kind: Kind) -> usize {
@@ -181,7 +189,7 @@ impl<'a> Collector<'a> {
             }
             ("anon_inode:[eventpoll]", _) => {
                 self.unclaimed_sets.extend(text.contains("tfd:").then_some(self.saved.all.len()));
-                Ok(Kind::Epoll)
+                Ok(Kind::Epoll { has_edges: has_edges(text), is_ready: false })
             }
             _ => Err(unknown()),
         }
@@ -207,7 +215,7 @@ impl OpenFiles {
                     event(id, count, is_semaphore, restorer)?
                 }
                 Kind::Signals(signals) => sys::signal_file(signals)?,
-                Kind::Epoll => kernel::sockets::epoll()?,
+                Kind::Epoll { .. } => kernel::sockets::epoll()?,
             };
             fcntl(&file, FcntlArg::F_SETFL(flags))?;
             all.push(file);
@@ -230,21 +238,31 @@ impl Reopened<'_> {
 
     /// A new entry of an `epoll` reports its file's state as an edge, which the original has taken.
     pub(super) fn discard_events(&self) -> Result<(), Refusal> {
-        const BATCH: usize = 1024;
         const MAX_BATCHES: usize = 64;
-        let mut space = [MaybeUninit::uninit(); BATCH];
-        let sets = Vec::from_iter(self.files().filter(|(kind, _)| matches!(kind, Kind::Epoll)));
-        let mut has_event = |(_, set): &&(&Kind, &OwnedFd)| {
-            epoll::wait(set, &mut space, Some(&Timespec::default())).map(|it| it.0.len()) != Ok(0)
-        };
+        let was_quiet = |kind: &Kind| matches!(kind, Kind::Epoll { is_ready: false, .. });
+        let sets = Vec::from_iter(self.files().filter(|(kind, _)| was_quiet(kind)));
+        let has_event = |(_, set): &&(&Kind, &OwnedFd)| take_events(set) != Ok(0);
         // One set may watch another, so each round visits all.
-        let is_quiet = (0..MAX_BATCHES).any(|_| sets.iter().filter(&mut has_event).count() == 0);
+        let is_quiet = (0..MAX_BATCHES).any(|_| sets.iter().filter(has_event).count() == 0);
         require(is_quiet, "its copy has a new event")
     }
 
     fn files(&self) -> impl Iterator<Item = (&Kind, &OwnedFd)> {
         self.saved.all.iter().map(|file| &file.kind).zip(&self.all)
     }
+}
+
+/// Whether the description of an `epoll` set has an edge-triggered or a one-shot entry.
+fn has_edges(text: &str) -> bool {
+    const EDGES: u32 = (libc::EPOLLET | libc::EPOLLONESHOT) as u32;
+    let events = |rest: &str| u32::from_str_radix(rest.split_ascii_whitespace().next()?, 16).ok();
+    text.split("events:").skip(1).any(|rest| events(rest).is_none_or(|it| it & EDGES != 0))
+}
+
+/// Returns how many entries of an `epoll` set are ready. Level-triggered ones stay so, in order.
+fn take_events(set: &OwnedFd) -> rustix::io::Result<usize> {
+    let mut space = [MaybeUninit::uninit(); 1024];
+    epoll::wait(set, &mut space, Some(&Timespec::default())).map(|(events, _)| events.len())
 }
 
 fn event(
