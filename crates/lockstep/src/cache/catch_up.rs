@@ -13,7 +13,8 @@ use crate::linux::copies::Template;
 use crate::linux::{Stopwatch, Tree};
 use crate::program::Program;
 
-/// A template is made only after steps that have taken this many times as long as it will.
+/// A template is made only after steps whose repetitions have taken this many times as long as it
+/// will.
 const STEPS_PER_FREEZE: u32 = 2;
 /// The first run of some steps may be their only one, so they must have taken this much longer.
 const NEW_STEPS_FACTOR: u32 = 4;
@@ -56,8 +57,9 @@ pub(super) fn restore(
             let stopwatch = Stopwatch::start();
             repeat(&mut tree, entry)?;
             cache.ledger.update(|usage| usage.repeated += stopwatch.elapsed());
-            (left, unsaved, untried) =
-                (left - entry.cost, unsaved + entry.cost, untried + entry.cost);
+            entry.repetitions.update(|count| count + 1);
+            (left, unsaved) = (left - entry.cost, unsaved + entry.cost);
+            untried += entry.cost * entry.repetitions.get();
             // Each template halves the way to the target, near which later runs tend to differ.
             if entry.is_step() && unsaved >= left && untried >= price(origin) && !store.is_full() {
                 untried = Duration::ZERO;

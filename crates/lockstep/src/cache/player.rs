@@ -169,7 +169,8 @@ impl Player {
         }
         // A computation may take half of the budget before it is preempted.
         let budget = self.program.budget.min(2 * tree.budget.bound());
-        position.push(Entry { call: call.into_owned(), reply: reply.clone(), view, cost, budget });
+        let (call, reply, repetitions) = (call.into_owned(), reply.clone(), Cell::new(0));
+        position.push(Entry { call, reply, view, cost, repetitions, budget });
     }
 
     /// The answer to a query, from the tape or else from the program.

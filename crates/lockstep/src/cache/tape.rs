@@ -44,6 +44,8 @@ pub(super) struct Entry {
     /// After the call.
     pub(super) view: Rc<View>,
     pub(super) cost: Duration,
+    /// How often a restored program has got the call again.
+    pub(super) repetitions: Cell<u32>,
     /// Any budget of at least this size is known to suffice.
     pub(super) budget: Duration,
 }
