@@ -197,21 +197,25 @@ impl Noise {
     /// Compares what an operation writes in two executions of the test. The second gets other
     /// numbers from each sequence. A counter also continues, but then differs before the operation.
     pub fn learn_from_repetition(&mut self, first: [&Data; 2], second: [&Data; 2]) {
-        let [own, other] =
+        let [own, mut other] =
             [first, second].map(|[before, after]| after.since(before, &self.random_words));
         let delay = signed(first[1].clock.elapsed.max(second[1].clock.elapsed));
         let offsets = &(-delay..=delay);
         let numberings = self.numberings(first, second[0]);
+        let schema = second[1].schema(&self.random_words);
         for (table, own) in own {
-            let Some(other) =
-                other.get(&table).filter(|it| it.old.is_empty() == own.old.is_empty())
-            else {
+            let Some(mut other) = other.remove(&table) else { continue };
+            // A worker may still be busy with the records of the first execution.
+            if own.old.is_empty() {
+                other.take_versions(&schema);
+            }
+            if other.old.is_empty() != own.old.is_empty() {
                 continue;
-            };
+            }
             let (_, table) = table;
             let before = self.varying_fields(&own.old, &other.old, offsets);
             for field in self.varying_fields(&own.new, &other.new, offsets).difference(&before) {
-                let [values, others] = [&own, other].map(|sides| values_of(&sides.new, field));
+                let [values, others] = [&own, &other].map(|sides| values_of(&sides.new, field));
                 // The backlog of the first execution may leave another status in the second; see
                 // `the_late_progress_of_a_job_is_no_noise`.
                 let has_digit = values.iter().any(|it| it.contains(|it: char| it.is_ascii_digit()));

@@ -104,14 +104,23 @@ impl Data {
         self.since(earlier, &BTreeSet::new()).into_keys().map(|(_, name)| name).collect()
     }
 
-    /// The names of the tables that have more records than in a `later` reading.
-    pub fn tables_with_more_than(
+    /// The names of the tables with a record that a `later` reading lacks. A new record takes the
+    /// place of an old one only if their keys are equal, or unknown.
+    pub fn tables_with_lost_records(
         &self,
         later: &Self,
         random_words: &BTreeSet<String>,
     ) -> BTreeSet<String> {
+        let schema = self.schema(random_words);
+        let has_lost = |sides: &Sides| {
+            let [mut own, mut others] = [&sides.new, &sides.old]
+                .map(|side| Vec::from_iter(side.iter().map(|record| schema.key_of(record))));
+            own.sort_unstable();
+            others.sort_unstable();
+            !subtract(&own, &others)[0].is_empty()
+        };
         let tables = self.since(later, random_words).into_iter();
-        tables.filter(|(_, it)| it.new.len() > it.old.len()).map(|((_, name), _)| name).collect()
+        tables.filter(|(_, sides)| has_lost(sides)).map(|((_, name), _)| name).collect()
     }
 }
 

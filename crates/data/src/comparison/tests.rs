@@ -417,6 +417,23 @@ fn a_sequence_is_noise_and_a_counter_is_not() {
 }
 
 #[test]
+fn a_sequence_is_noise_although_the_first_execution_has_left_a_job() {
+    let reference = ["", "mail:1 5"];
+    let [before, after] = reference.map(data);
+    let mut noise = Noise::default();
+    noise
+        .learn_from_repetition([&before, &after], [&data("mail:1 6"), &data("mail:1 7; mail:2 8")]);
+    assert_rows(&noise, &[(reference, "mail:1 4", "")]);
+}
+
+#[test]
+fn the_records_of_a_job_hide_none_that_expires() {
+    let lost = |early, late| data(early).tables_with_lost_records(&later(late), &BTreeSet::new());
+    assert_eq!(lost("fee:1 5", "fee:2 7; fee:3 7"), ["fee:*".to_owned()].into());
+    assert_eq!(lost("fee:1 5", "fee:1 6; fee:2 7"), [].into());
+}
+
+#[test]
 fn a_sequence_is_also_noise_in_an_update() {
     let reference = ["bill a null; sum 5", "bill a no-1; sum 6"];
     let second = ["bill a no-1; bill b null; sum 6", "bill a no-1; bill b no-2; sum 7"];

@@ -151,6 +151,7 @@ impl Scenario {
         let has_fixed_keys = self.has(Variation::FixedKeys);
         let crashes = self.has(Variation::Crash);
         let expires = self.has(Variation::ShortLives);
+        let has_one_failure = self.has(Variation::BareAssertions) && self.format == Format::Tap;
         let new_bug = self.acceptance.as_mut().map(|acceptance| &mut acceptance.new_bug);
         for operation in self.operations.iter_mut().chain(new_bug) {
             operation.is_asserted &= match operation.design {
@@ -159,6 +160,8 @@ impl Scenario {
                 _ if expires => false,
                 // Its assertion follows a failed request.
                 Design::NoTransaction => !crashes,
+                // Without a message or a line, it fails just as it does after a failed request.
+                Design::SwallowedRead => !has_one_failure,
                 // No route returns the time.
                 Design::ExtendedTwice => false,
                 _ => true,

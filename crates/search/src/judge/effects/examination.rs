@@ -283,7 +283,7 @@ impl Examination<'_, '_> {
         let readings = self.readings(actual, early.step, wait)?;
         let expired = self
             .read(self.cut_after(), early.wait)?
-            .tables_with_more_than(&readings.after, &noise.random_words);
+            .tables_with_lost_records(&readings.after, &noise.random_words);
         if early.differences.iter().any(|difference| expired.contains(&difference.table)) {
             return Ok(Some(early));
         }

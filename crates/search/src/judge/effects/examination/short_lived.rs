@@ -1,5 +1,5 @@
-//! The records that an operation changes, and that are gone before the wait ends: a login code, a
-//! rate limit, or a job in a queue. They are compared late in their life.
+//! The changes of an operation that are gone before the wait ends: a login code, a count that is
+//! reset, or a job in a queue. They are compared late in their life.
 //!
 //! If that is a minute after the fault, the service has had time to recover, and any difference
 //! counts. An earlier one may be work in progress, so it must also be there when the request ends,
@@ -36,7 +36,8 @@ impl Examination<'_, '_> {
     pub(super) fn compare_short_lived(&mut self, late: Wait) -> Result<Option<Finding>, Stop> {
         let mut tables = self.vanishing_tables(Wait::None, late, true)?;
         let mut finding = None;
-        if !tables.is_empty() && self.has_more_requests() {
+        if self.has_more_requests() {
+            tables.extend(self.vanishing_tables(self.at_age(AGES_S[0]), late, false)?);
             finding = self.repeated_step(&tables)?;
         }
 
@@ -62,8 +63,8 @@ impl Examination<'_, '_> {
         requests(self.faulted_cut()) > requests(self.cut_after())
     }
 
-    /// The tables that the operation has changed at some time, and that lose records later. It
-    /// takes another reading to find those from which it `may_remove` such records.
+    /// The tables that the operation has changed at some time, and that later lose records or lose
+    /// that change. It takes another reading to find those from which it `may_remove` such records.
     fn vanishing_tables(
         &mut self,
         wait: Wait,
@@ -71,22 +72,34 @@ impl Examination<'_, '_> {
         may_remove: bool,
     ) -> Result<Tables, Stop> {
         let cuts = [self.cut_before(self.encounter.operation.usual.start), self.cut_after()];
-        let shrinking = |one: &Data, other: &Data| one.tables_with_more_than(other, &Tables::new());
+        let shrinking =
+            |one: &Data, other: &Data| one.tables_with_lost_records(other, &Tables::new());
         // A transaction may be in the way of these early readings.
         let Some(after) = readings::data(&*self.replay(cuts[1], wait)?) else {
             return Ok(Tables::new());
         };
-        let mut tables = shrinking(&after, &self.read(cuts[1], late)?);
-        if tables.is_empty() && !may_remove {
+        let late_after = self.read(cuts[1], late)?;
+        let mut tables = shrinking(&after, &late_after);
+        // At their cuts, the two runs have had different times for their heartbeats.
+        let unsettled = match wait {
+            Wait::Until(_) => late_after.changed_tables(&after),
+            Wait::None => tables.clone(),
+        };
+        if unsettled.is_empty() && !may_remove {
             return Ok(tables);
         }
         let Some(before) = readings::data(&*self.replay(cuts[0], wait)?) else {
             return Ok(Tables::new());
         };
+        let own = after.changed_tables(&before);
+        let maybe_undone = &(&own & &unsettled) - &tables;
+        if !maybe_undone.is_empty() {
+            tables.extend(&maybe_undone - &late_after.changed_tables(&self.read(cuts[0], late)?));
+        }
         if !shrinking(&before, &after).is_empty() {
             tables.extend(shrinking(&before, &self.read(cuts[0], late)?));
         }
-        Ok(&tables & &after.changed_tables(&before))
+        Ok(&tables & &own)
     }
 
     /// The tables by the last age at which they show the operation.
@@ -108,6 +121,9 @@ impl Examination<'_, '_> {
 
     /// A number that has changed twice when the request ends. No later work undoes that.
     fn repeated_step(&mut self, tables: &Tables) -> Result<Option<Finding>, Stop> {
+        if tables.is_empty() {
+            return Ok(None);
+        }
         let Some(readings) = self.read_tables(Wait::None, tables.clone())? else { return Ok(None) };
         let repeated = |noise: &Noise| {
             let [mut differences, _] = readings.differences(noise);

@@ -101,7 +101,7 @@ impl Examination<'_, '_> {
     ) -> Result<(), Stop> {
         let &Readings { step, wait, ref before, ref after, .. } = readings;
         let execution = self.encounter.case.execution.index;
-        if !before.tables_with_more_than(after, &noise.random_words).is_empty()
+        if !before.tables_with_lost_records(after, &noise.random_words).is_empty()
             && let Some(other) =
                 self.read_variant(&varied(self.usual_plan), execution, Some(step), wait)?
         {
