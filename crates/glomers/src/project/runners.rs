@@ -35,6 +35,7 @@ const FILES: &[(&str, &str)] = files![
     "glomers_calls.py",
     "glomers_circus.cjs",
     "glomers_commits.py",
+    "glomers_commits.rb",
     "glomers_django.py",
     "glomers_drivers.cjs",
     "glomers_handlers.go",

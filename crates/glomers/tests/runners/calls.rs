@@ -262,3 +262,27 @@ fn the_cases_of_django_commit_unless_they_fail_that_way() {
         "test_b_in_transaction, which fails if it commits",
     ]);
 }
+
+#[test]
+#[ignore = "full: needs PostgreSQL and Active Record"]
+fn the_cases_of_rails_commit_unless_they_fail_that_way() {
+    const CLUSTER: &str = "version = 4\n[host.db]\nbuiltin = 'postgres'\nfaults = ['reset']\n\
+        init = 'schema.sql'\nenv.POSTGRES_HOST_AUTH_METHOD = 'trust'\n[test]\nrunner = 'minitest'";
+    const SCHEMA: &str = r#"
+        create table orders (id serial primary key, details jsonb);
+        create table payments (id serial primary key);
+        insert into orders (details) values ('{"note": "it''s old"}');"#;
+    let files = [
+        ("cluster.toml", CLUSTER),
+        ("schema.sql", SCHEMA),
+        ("shop.rb", include_str!("commits/shop.rb")),
+        ("test/shop_test.rb", include_str!("commits/shop_test.rb")),
+    ];
+    let sandbox = project(("ruby", "-erequire'active_record';require'pg'"), &files);
+    let Some(sandbox) = sandbox.filter(|_| is_installed("initdb", "--version")) else { return };
+    let ended = sandbox.glomers("sweep --strategy points --concurrency 1 --seeds 0..1");
+    ended.expect_code(2).expect_said(&[
+        "place_order() is half done",
+        "test_in_transaction, which fails if it commits",
+    ]);
+}

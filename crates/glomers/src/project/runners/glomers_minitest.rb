@@ -3,14 +3,17 @@
 # `glomers_minitest.rb ITEM… -- OPTION…` runs each selected case of Minitest once, and prints TAP. An
 # item is a file, a folder, or `FILE::CLASS#METHOD`.
 
+require_relative "glomers_commits"
 require_relative "glomers_marks"
 require_relative "glomers_tap"
 
 # Plugins replace the list of reporters, so this extends the list itself.
 module GlomersReporter
   def prerecord(klass, name)
+    title = "#{klass.name}##{name}"
+    GlomersCommits.begin_case(title)
     GlomersMarks.patch_clients
-    GlomersTap.start("#{klass.name}##{name}")
+    GlomersTap.start(title)
     super
   end
 

@@ -1,5 +1,6 @@
 # frozen_string_literal: true
 
+require_relative "glomers_commits"
 require_relative "glomers_marks"
 require_relative "glomers_tap"
 
@@ -27,6 +28,7 @@ class GlomersFormatter
   def example_started(notification)
     example = notification.example
     @name = "#{example.metadata[:rerun_file_path].delete_prefix('./')} › #{example.full_description.strip}"
+    GlomersCommits.begin_case(@name)
     GlomersMarks.patch_clients
     GlomersTap.start(@name)
   end
