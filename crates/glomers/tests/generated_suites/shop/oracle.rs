@@ -76,8 +76,10 @@ fn compare_description(scenario: &Scenario, bug: &Operation, row: &Row) -> Optio
         true => format!("{}()", bug.name),
         false => format!("POST /{}/*", bug.name),
     };
-    // The calls with a common defect share a row, which describes the first.
-    if row.other_operations.contains(&name) && scenario.has(Variation::Library) {
+    // The calls with a common defect share a row, which describes the first. So do the operations
+    // with the same effect at the same statement.
+    let may_share = scenario.has(Variation::Library) || scenario.has(Variation::SharedTable);
+    if row.other_operations.contains(&name) && may_share {
         None
     } else if row.operation != Some(name) {
         Some(Mismatch::OtherOperation(design))

@@ -152,12 +152,16 @@ impl Scenario {
         let crashes = self.has(Variation::Crash);
         let expires = self.has(Variation::ShortLives);
         let has_one_failure = self.has(Variation::BareAssertions) && self.format == Format::Tap;
+        let is_embedded = self.has(Variation::Library) || self.has(Variation::Loopback);
+        let times_out = self.format == Format::Go && !self.has(Variation::RequestTimeout);
         let new_bug = self.acceptance.as_mut().map(|acceptance| &mut acceptance.new_bug);
         for operation in self.operations.iter_mut().chain(new_bug) {
             operation.is_asserted &= match operation.design {
                 design if has_fixed_keys && !design.is_idempotent() => false,
                 // An experiment that waits for the recovery would find nothing.
                 _ if expires => false,
+                // The application ends with its test, and might have repaired the data later.
+                design if is_embedded && times_out && !design.effects().contains(&"twice") => false,
                 // Its assertion follows a failed request.
                 Design::NoTransaction => !crashes,
                 // Without a message or a line, it fails just as it does after a failed request.
