@@ -137,7 +137,7 @@ impl<'a> Collector<'a> {
         for (file, index) in self.samples.values().flatten() {
             if let Kind::Epoll { has_edges, is_ready } = &mut self.saved.all[*index].kind {
                 *is_ready = has_event(file, libc::POLLIN);
-                // A copy finds the events of levels again, but not their order.
+                // A copy reports the same level-triggered events, but maybe in another order.
                 let is_repeatable = !*is_ready || !*has_edges && take_events(file) == Ok(1);
                 require(is_repeatable, "it has not taken the events of an epoll set")?;
             }
