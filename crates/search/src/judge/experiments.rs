@@ -287,14 +287,15 @@ impl<'a, 'r> Experiments<'a, 'r> {
         Ok(false)
     }
 
-    /// A server may close the connections of a held test, and so end the case before its assertion.
+    /// A server may close the connections of a held test, and so end the case before its assertion,
+    /// or the whole test before its report.
     fn held(&mut self) -> Result<Reaction, Abort> {
         let Some(change) = self.failed.held(self.recovery, false) else {
             return Ok(Reaction::Impossible);
         };
         let (start, account) = (change.at, self.run(change)?);
         let case = self.counterpart(&account);
-        let is_disturbed = case.is_some_and(|case| case.traffic.failed_at() > Some(start));
+        let is_disturbed = case.is_none_or(|case| case.traffic.failed_at() > Some(start));
         Ok(match self.compare(case) {
             Reaction::Gone | Reaction::Different if is_disturbed => self.reject(Flaw::Disturbed),
             reaction => reaction,
