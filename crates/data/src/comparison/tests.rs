@@ -531,6 +531,14 @@ fn a_scheduled_job_hides_no_record_of_the_operation() {
 }
 
 #[test]
+fn a_record_that_replaces_an_expired_one_is_no_heartbeat() {
+    let reference = ["order:1 3", "order:1 3; order:42 25"];
+    let mut noise = seeded(reference[1], "order:1 3; order:77 25");
+    noise.learn_from_idling(&data(reference[1]), &later("order:3 3; order:4 3"));
+    assert_rows(&noise, &[(reference, "order:1 3; order:42 10", "`order:*.2` has another value")]);
+}
+
+#[test]
 fn a_scheduled_job_may_share_the_sequence_of_the_operation() {
     let reference = ["fee 1; fee 2", "order 1; fee 2; fee 3"];
     let second = ["order 1; fee 2; fee 3", "order 1; order 2; fee 3; fee 4"];

@@ -58,7 +58,8 @@ impl Idling {
             let Some(first) = records.next() else { continue };
             let table = tables.entry(first.table.clone()).or_default();
             table.is_reordered |= sides.new.is_empty() && sides.old.is_empty();
-            let versions = sides.take_versions(schema).into_iter();
+            // See `a_record_that_replaces_an_expired_one_is_no_heartbeat`.
+            let versions = sides.take_pairs_by(|it| schema.key_of(it), |_, _| true).into_iter();
             table.updates.extend(versions.filter_map(|it| Update::new(&it.0, it.1, is_varying)));
             table.added.append(&mut sides.new);
         }
