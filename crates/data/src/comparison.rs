@@ -13,15 +13,18 @@ mod table;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bigdecimal::BigDecimal;
+
 use self::change::Change;
 pub use self::rules::Moment;
 use self::rules::{Context, Rules};
 pub use self::table::Mismatch;
-use crate::noise::Noise;
+use crate::noise::{Noise, Source};
 use crate::patterns::pattern;
 use crate::reading::{Data, Table};
 use crate::records::FieldMap;
 use crate::schema::Schema;
+use crate::values::number;
 use crate::{Deviation, SelfTest};
 
 /// The data before and after an operation, without the fault.
@@ -35,6 +38,8 @@ pub struct Reference<'a> {
     old_tokens: BTreeSet<&'a str>,
     /// For each foreign key of a changed table, the keys that exist then.
     referents: FieldMap<BTreeSet<String>>,
+    /// For each field that seems to have a sequence, its highest number then.
+    last_numbers: FieldMap<BigDecimal>,
     /// The tables that are compared, if not all are.
     scope: Option<BTreeSet<String>>,
 }
@@ -47,8 +52,15 @@ impl<'a> Reference<'a> {
         let changes = BTreeMap::from_iter(tables.map(|it| (it.0, Change::new(it.1, &schema))));
 
         let start = noise.start.as_ref().unwrap_or(before);
-        let mut referents = FieldMap::default();
+        let (mut referents, mut last_numbers) = (FieldMap::default(), FieldMap::default());
         for (_, table) in changes.keys() {
+            let learned = noise.generated.of_table(table).filter(|_| !noise.has_unknown_start);
+            for (field, _) in learned.filter(|(_, source)| **source == Source::Sequence) {
+                let records = start.records_of(table, words);
+                if let Some(last) = records.iter().filter_map(|it| number(it.get(field))).max() {
+                    last_numbers.insert(table, field, last);
+                }
+            }
             for (field, (target, key)) in schema.references.of_table(table) {
                 let records = start.records_of(target, words);
                 referents.insert(
@@ -59,7 +71,17 @@ impl<'a> Reference<'a> {
             }
         }
         let old_tokens = words_in(start, !noise.tokens.is_empty(), |it| noise.tokens.contains(it));
-        Self { before, after, noise, schema, changes, old_tokens, referents, scope: None }
+        Self {
+            before,
+            after,
+            noise,
+            schema,
+            changes,
+            old_tokens,
+            referents,
+            last_numbers,
+            scope: None,
+        }
     }
 
     /// Compares only the tables with these names.
@@ -124,8 +146,9 @@ impl<'a> Reference<'a> {
         actual: &Data,
         constants: &'c BTreeSet<&'c str>,
     ) -> Context<'c> {
-        let Self { noise, schema, old_tokens, referents, .. } = self;
-        Context { moment, clock: actual.clock, noise, schema, old_tokens, constants, referents }
+        let Self { noise, schema, old_tokens, referents, last_numbers, .. } = self;
+        let clock = actual.clock;
+        Context { moment, clock, noise, schema, old_tokens, constants, referents, last_numbers }
     }
 }
 

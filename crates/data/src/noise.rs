@@ -214,8 +214,11 @@ impl Noise {
             }
             let (_, table) = table;
             let before = self.varying_fields(&own.old, &other.old, offsets);
-            for field in self.varying_fields(&own.new, &other.new, offsets).difference(&before) {
-                let [values, others] = [&own, &other].map(|sides| values_of(&sides.new, field));
+            let varying = &self.varying_fields(&own.new, &other.new, offsets) - &before;
+            let updates = varying.iter().map(|field| (field.as_str(), field.as_str()));
+            for (field, other_field) in updates.chain(varying_elements(&own, &other)) {
+                let values = values_of(&own.new, field);
+                let others = values_of(&other.new, other_field);
                 // The backlog of the first execution may leave another status in the second; see
                 // `the_late_progress_of_a_job_is_no_noise`.
                 let has_digit = values.iter().any(|it| it.contains(|it: char| it.is_ascii_digit()));
@@ -333,6 +336,21 @@ impl Noise {
 
 fn values_of<'a>(records: &'a [Record], field: &str) -> BTreeSet<&'a str> {
     records.iter().map(|record| record.get(field)).collect()
+}
+
+/// The elements that two executions append to the same array, if they have different values; see
+/// `a_sequence_is_also_noise_in_an_array`.
+fn varying_elements<'a>(one: &'a Sides, other: &'a Sides) -> Vec<(&'a str, &'a str)> {
+    let [own, others] = [one, other].map(|Sides { new, old, .. }| {
+        let is_appended = |it: &&String| old.iter().all(|record| !record.fields.contains_key(*it));
+        let fields = new.iter().filter(|_| !old.is_empty()).flat_map(|it| it.fields.keys());
+        fields.filter(is_appended).map(String::as_str)
+    });
+    let is_counterpart = |(own, its): &(&str, &str)| {
+        pattern_of_field(own) == pattern_of_field(its)
+            && values_of(&one.new, own).is_disjoint(&values_of(&other.new, its))
+    };
+    own.zip(others).filter(is_counterpart).collect()
 }
 
 /// For each field, the values that only the first records have, and those of only the second.

@@ -100,7 +100,7 @@ pub enum Variation {
     Time,
     Refresh,
     Generated,
-    /// A generated value that is neither a token nor a number from a sequence.
+    /// A generated value that is neither a token nor a number from a sequence of the schema.
     Opaque,
     Idle,
     Pending,

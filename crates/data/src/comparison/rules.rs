@@ -37,6 +37,8 @@ pub(super) struct Context<'a> {
     pub(super) constants: &'a BTreeSet<&'a str>,
     /// For each foreign key, the keys that are older than the operation.
     pub(super) referents: &'a FieldMap<BTreeSet<String>>,
+    /// For each field that seems to have a sequence, its highest number before the operation.
+    pub(super) last_numbers: &'a FieldMap<BigDecimal>,
 }
 
 /// The rules for one table.
@@ -115,8 +117,11 @@ impl<'a> Rules<'a> {
     /// `a_constant_is_no_new_token` and `another_value_without_a_token_is_not_called_compared`.
     fn renaming(&self, actual: &Record, expected: &Record, field: &str) -> Option<Variation> {
         let Noise { tokens, fixed_words, .. } = self.context.noise;
-        if self.source(field) == Some(Source::Sequence) {
+        if self.has_declared_sequence(field) {
             Some(Variation::Generated)
+        } else if self.source(field) == Some(Source::Sequence) {
+            // See `a_running_total_does_not_pass_for_a_sequence`.
+            (!self.has_gone_back(actual, expected, field)).then_some(Variation::Opaque)
         } else if parts(expected.get(field)).any(|word| tokens.contains(word)) {
             let is_new = parts(actual.get(field)).any(|word| !fixed_words.contains(word));
             is_new.then_some(Variation::Generated)
@@ -145,10 +150,20 @@ impl<'a> Rules<'a> {
 
     /// Where the values of a field come from, if they are generated.
     pub(super) fn source(&self, field: &str) -> Option<Source> {
-        let Context { noise, schema, .. } = self.context;
-        let is_declared = schema.sequences.contains(self.table, field)
-            || schema.references.contains(self.table, field);
-        is_declared.then_some(Source::Sequence).or(noise.generated.get(self.table, field).copied())
+        let learned = self.context.noise.generated.get(self.table, field).copied();
+        self.has_declared_sequence(field).then_some(Source::Sequence).or(learned)
+    }
+
+    fn has_declared_sequence(&self, field: &str) -> bool {
+        let Schema { sequences, references, .. } = self.context.schema;
+        sequences.contains(self.table, field) || references.contains(self.table, field)
+    }
+
+    /// Whether a number is usually higher than all earlier ones of its field, and now is not.
+    fn has_gone_back(&self, actual: &Record, expected: &Record, field: &str) -> bool {
+        let Some(last) = self.context.last_numbers.get(self.table, field) else { return false };
+        let is_higher = |record: &Record| number(record.get(field)).map(|it| it > *last);
+        (is_higher(actual), is_higher(expected)) == (Some(false), Some(true))
     }
 
     /// Whether an idle service adds such records, and the operation does not; see

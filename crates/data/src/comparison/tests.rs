@@ -451,6 +451,34 @@ fn a_sequence_is_also_noise_in_an_update() {
 }
 
 #[test]
+fn a_sequence_is_also_noise_in_an_array() {
+    let album = |ids: &str| format!(r#"album|{{"photos":[{ids}]}}"#);
+    let [empty, one, two] = ["", "1", "1,2"].map(album);
+    let mut noise = Noise::default();
+    noise.learn_from_repetition([&data(&empty), &data(&one)], [&data(&one), &data(&two)]);
+    let differences = |ids| compare([&empty, &one], &noise, &album(ids), Moment::After);
+    assert_eq!(differences("2"), "");
+    assert_eq!(differences("1,2"), "`album.photos.*` has another value");
+    assert_ne!(differences(""), "");
+}
+
+#[test]
+fn a_running_total_does_not_pass_for_a_sequence() {
+    let reference = ["ledger 500 500", "ledger 500 500; ledger 25 525"];
+    let [before, after] = reference.map(data);
+    let mut noise = Noise::default();
+    let second = data(&format!("{}; ledger 25 550", reference[1]));
+    noise.learn_from_repetition([&before, &after], [&after, &second]);
+    let restarted = "ledger 500 500; ledger 25 25";
+    assert_rows(&noise, &[(reference, restarted, "`ledger.3` has another value")]);
+
+    // A sequence might have skipped to this number, so it is compared only in part.
+    let higher = data("ledger 500 500; ledger 25 530");
+    let ignored = Reference::new(&before, &after, &noise).compare(&higher, Moment::After).ignored;
+    assert_eq!(Vec::from_iter(ignored.iter().map(|it| it.variation)), [Variation::Opaque]);
+}
+
+#[test]
 fn what_follows_from_the_random_input_of_the_test_is_no_noise() {
     let reference = ["", "order token-a 42"];
     let second = ["order token-a 42", "order token-a 42; order token-d 77"];
