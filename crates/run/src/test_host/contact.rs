@@ -241,8 +241,12 @@ impl Contact {
             kind: format!("slow {}", it.kind),
             is_ignored_by_own_host: false,
         });
+        // A request to the test's own host can be sent and lost at the instant of the start.
+        let is_instant = move |it: &FailedRequest| {
+            self.writes.get(it.write).is_some_and(|(sent_at, _)| it.at <= *sent_at + CLOCK_ERROR)
+        };
         let all = self.failures.iter().cloned().chain(abandoned).chain(overdue);
-        all.filter(move |it| start < it.at && it.at <= end)
+        all.filter(move |it| (start < it.at || start == it.at && is_instant(it)) && it.at <= end)
     }
 
     /// Whether a request was answered or has failed in a period. No fault is between the test and

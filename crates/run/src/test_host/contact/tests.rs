@@ -95,6 +95,7 @@ fn an_application_in_the_test_may_go_on_after_its_reply_is_lost() {
     let mut contact = Contact::default();
     assert_eq!(call(&mut contact, 0, "db", answer), 1);
     assert_eq!(call(&mut contact, 1, "test", loss), 1);
+    assert_eq!(contact.failures(Time::ZERO, Time::ZERO).count(), 1, "it is sent and lost at once");
     assert_eq!(call(&mut contact, 2, "db", answer), 1, "this call is the application's");
     assert_eq!(call(&mut contact, 3, "test", answer), 2);
     assert_eq!(call(&mut contact, 4, "db", answer), 3);
