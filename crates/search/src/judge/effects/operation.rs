@@ -275,7 +275,9 @@ impl Operation {
             }
             let Some(first) = own.iter().find(|first| first.is_like(step)) else { continue };
             // If the case's end is unknown, the next case may begin with such a request.
-            let is_in_case = !(case.is_shared && case.has_failed())
+            let is_before_step = |period: &Range<Duration>| period.end < step.at() + MIN_ROUND_TRIP;
+            let may_have_ended = case.is_shared || case.likely_period.iter().any(is_before_step);
+            let is_in_case = !(may_have_ended && case.has_failed())
                 || step.exchange.digest == first.exchange.digest
                 || agreement(position + 1) > following.len();
             if is_in_case {

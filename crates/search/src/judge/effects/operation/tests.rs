@@ -1,6 +1,6 @@
 use glomers_run::requests::Reply;
 use glomers_run::requests::samples::{call, request};
-use glomers_run::test_host::samples::passed_case;
+use glomers_run::test_host::samples::{failed_case, passed_case};
 use glomers_workloads::test_program::case_name;
 
 use super::*;
@@ -58,6 +58,20 @@ fn a_retry_lasts_until_the_test_rejoins_its_usual_requests() {
 fn the_request_of_the_next_case_is_no_retry() {
     assert_eq!(end_of_first("pay get pay get", "pay! pay get", 0), (1, false));
     assert_eq!(end_of_first("pay get pay get", "pay! pay get", 1), (1, false));
+}
+
+#[test]
+fn only_a_copy_is_a_retry_after_the_likely_end_of_a_failed_case() {
+    let likely_period = Some(Duration::ZERO..Duration::from_secs(1));
+    let case = CaseRun { likely_period, ..failed_case("a", Duration::ZERO..Duration::MAX) };
+    let usual = [request("login ann", 0), request("pay", 1), request("login bob", 2)];
+    let end = |next| {
+        let mut actual = [request("login ann", 0), request(next, 1), request("get", 2)];
+        actual[0].reply = None;
+        let found = Operation::find(&steps(&usual), &steps(&actual), REACTION_TIME, &case, &[]);
+        found.unwrap().actual_end
+    };
+    assert_eq!(["login bob", "login ann"].map(end), [1, 2]);
 }
 
 #[test]
