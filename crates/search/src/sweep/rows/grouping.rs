@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use glomers_data::{CommonDefect, Difference, Effect, Extent, Site};
+use glomers_data::{CommonDefect, Difference, Effect, Extent, Site, WriteOutcome};
 use glomers_run::test_host::Assertion;
 use glomers_text::{Template, stable_hash};
 use glomers_verdict::cases::{CaseResult, CaseVerdict, Cause};
@@ -124,8 +124,9 @@ fn identities(all: &[Occurrence<'_>]) -> Vec<Identity> {
     all.iter().map(identity).collect()
 }
 
-/// Equal effects have one defect if they share their operation, the request that the fault has met,
-/// or that request's command and functions. Lines don't count, since they change with each edit.
+/// Equal effects have one defect if they share their operation, the request that the fault has met
+/// or repeated, or the command and functions of the former. Lines don't count, since they change
+/// with each edit.
 fn join_defects(all: &[Occurrence<'_>], identities: &mut [Identity]) {
     let mut firsts = BTreeMap::new();
     for (index, effect) in
@@ -141,6 +142,8 @@ fn join_defects(all: &[Occurrence<'_>], identities: &mut [Identity]) {
             let command = name::commands(request).next().filter(|_| !functions.is_empty());
             keys.extend(command.map(|it| (at(format!("{it} {functions:?}")), Some(written))));
         }
+        let repeated = effect.writes.iter().find(|it| it.outcome == WriteOutcome::Repeated);
+        keys.extend(repeated.map(|write| (at(write.name.clone()), Some(written))));
         for key in keys {
             let first = *firsts.entry(key).or_insert(index);
             join(identities, index, first);

@@ -1,4 +1,4 @@
-use glomers_data::{CommonDefect, DataCheck, Deviation, Difference, Site};
+use glomers_data::{CommonDefect, DataCheck, Deviation, Difference, Site, Write, WriteOutcome};
 use glomers_verdict::cases::samples::{after_request, failure, half_done};
 
 use super::*;
@@ -182,6 +182,23 @@ fn one_defect_is_one_row_in_all_its_operations() {
     let acceptance = Acceptance(CaseRow::of(&results[..1]).remove(0).entries);
     let is_left = |index: usize| !CaseRow::of(&[acceptance.filter(&results[index])]).is_empty();
     assert_eq!([1, 3].map(is_left), [false, true], "an entry covers its request in a new route");
+}
+
+#[test]
+fn retried_routes_that_repeat_the_same_write_are_one_row() {
+    let retried = |route, write: &str| {
+        let mut results = effect_at(route, Deviation::Repeated, site(route, &[]), "balance");
+        if let Some(Cause::Effect(effect)) = &mut results[0].cause {
+            effect.writes.push(Write { name: write.into(), outcome: WriteOutcome::Repeated });
+        }
+        results
+    };
+    let results = seeds([
+        retried("GET /buy/pen", "DECR balance"),
+        retried("GET /buy/cup", "DECR balance"),
+        retried("GET /bonus", "INCR balance"),
+    ]);
+    assert_eq!(grouped(&results), [vec![0, 1], vec![2]]);
 }
 
 #[test]
