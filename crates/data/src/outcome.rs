@@ -151,8 +151,9 @@ impl DataCheck {
     /// Records the rules that have cleared the fault, and what they hide of its operation.
     pub fn clear(&mut self, ignored: BTreeSet<IgnoredData>, mut self_test: SelfTest) {
         // These rules excuse wrong data by themselves, whatever the self-test has tried.
-        let hides_damage =
-            |it: &&IgnoredData| matches!(it.variation, Variation::Opaque | Variation::Refresh);
+        let hides_damage = |it: &&IgnoredData| {
+            matches!(it.variation, Variation::Opaque | Variation::Refresh | Variation::Pending)
+        };
         self_test.unseen.extend(ignored.iter().filter(hides_damage).cloned());
         if !ignored.is_disjoint(&self_test.unseen) {
             self.gaps.insert(Gap::Unseen);

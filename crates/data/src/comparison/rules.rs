@@ -107,6 +107,10 @@ impl<'a> Rules<'a> {
             self.is_within_drift(actual, expected, field, &drift).then_some(Variation::Idle)
         } else if self.is_of_new_heartbeat(expected, field) {
             Some(Variation::Idle)
+        } else if self.is_shifted(expected, field)
+            && self.deviation(actual, expected, field) == Deviation::Missing
+        {
+            Some(Variation::Pending)
         } else {
             self.is_renamed(actual, expected, field)
                 .then(|| self.renaming(actual, expected, field))?
@@ -343,6 +347,15 @@ impl<'a> Rules<'a> {
         let learned = noise.referents.get(self.table, field);
         let learned = learned.filter(|_| !schema.sequences.contains(self.table, field));
         referents.get(self.table, field).or(learned).is_some_and(|it| it.contains(value))
+    }
+
+    /// Whether earlier work generates this value, so that it gets another one if the operation
+    /// takes some first; see `an_operation_may_shift_the_ids_of_earlier_work`.
+    pub(super) fn is_shifted(&self, record: &Record, field: &str) -> bool {
+        let earlier = self.change.earlier.get(record).map(|it| it.get(field));
+        self.is_pending(field)
+            && self.source(field).is_some()
+            && earlier.is_some_and(|value| !values::is_blank(value))
     }
 
     pub(super) fn is_pending(&self, field: &str) -> bool {

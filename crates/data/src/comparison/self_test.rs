@@ -93,8 +93,9 @@ fn twice(rules: &Rules<'_>, record: &Record, field: &str) -> Option<String> {
 }
 
 /// Whether the readings before and after the operation differ only because it has shifted the
-/// writes of an idle service; see `a_heartbeat_is_no_change_of_the_operation`.
+/// writes of other work; see `a_heartbeat_is_no_change_of_the_operation`.
 fn is_drift(rules: &Rules<'_>, record: &Record, field: &str) -> bool {
     let is_varying = rules.context.noise.is_time(record, field) || rules.source(field).is_some();
     is_varying && (rules.drift(record, field).is_some() || rules.is_idle_record(record))
+        || rules.is_shifted(record, field)
 }

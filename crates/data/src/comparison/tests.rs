@@ -463,6 +463,18 @@ fn a_sequence_is_also_noise_in_an_array() {
 }
 
 #[test]
+fn an_operation_may_shift_the_ids_of_earlier_work() {
+    let reference = ["mail token-a", "mail token-b; order 5"];
+    let mut noise = seeded(reference[1], "mail other-c; order 5");
+    let unshifted = "mail token-a; order 5";
+    assert_rows(&noise, &[(reference, unshifted, "`mail.2` is not updated")]);
+
+    noise.learn_from_pending_work(Some(&data("")), &data(reference[0]));
+    assert_rows(&noise, &[(reference, unshifted, "")]);
+    assert_eq!(unseen(reference, &noise), (Vec::new(), true));
+}
+
+#[test]
 fn a_running_total_does_not_pass_for_a_sequence() {
     let reference = ["ledger 500 500", "ledger 500 500; ledger 25 525"];
     let [before, after] = reference.map(data);

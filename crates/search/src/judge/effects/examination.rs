@@ -215,8 +215,13 @@ impl Examination<'_, '_> {
             return Ok(None);
         }
         let mut readings = self.readings(actual, self.encounter.operation.usual.start, wait)?;
+        let unexamined = self.check.clone();
         if self.is_right_under_other_seeds(&readings, noise)? {
-            return Ok(None);
+            if !self.check.is_blind() {
+                return Ok(None);
+            }
+            // That becomes a finding, which must not take a heartbeat for the operation's change.
+            self.check = unexamined;
         }
         let later = self.read(self.cut_after(), self.wait_until(LATE_REPAIR_TIME))?;
         noise.learn_from_idling(&readings.after, &later);
