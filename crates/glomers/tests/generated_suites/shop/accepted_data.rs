@@ -50,3 +50,17 @@ fn a_harmless_count_neither_hides_a_defect_nor_outlasts_its_fix() -> Result<(), 
     assert_eq!(project.replay("regressions")?, Verdict::Invalid);
     Ok(())
 }
+
+#[test]
+#[ignore = "full: takes long"]
+fn a_harmless_count_hides_no_defect_in_short_lived_data() -> Result<(), CommandError> {
+    let Some(project) = Program::compile("shop").as_ref().map(Project::new) else { return Ok(()) };
+    let variations = BTreeSet::from([Variation::AccessLog, Variation::ShortLives]);
+    let scenario = Scenario { variations, ..Scenario::smallest(Design::ClientRetry) };
+    project.configure(&cluster_file(&scenario));
+    project.sweep(None, POINTS)?;
+    project.accept_data(&format!("{ACCESS_LOG}:*"))?;
+    let sweep = project.sweep(None, POINTS)?;
+    assert!(sweep.rows.iter().any(|row| has(row, ORDERS)), "{}", sweep.report);
+    Ok(())
+}

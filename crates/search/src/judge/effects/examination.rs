@@ -174,8 +174,9 @@ impl Examination<'_, '_> {
         if let Some(of_all) = finding.take_if(|_| encounter.operation.is_concurrent()) {
             finding = self.compare_separately(of_all, &noise)?;
         }
-        if finding.is_none() {
-            finding = self.compare_short_lived(wait)?;
+        match &mut finding {
+            Some(finding) => self.add_short_lived(finding, wait)?,
+            None => finding = self.compare_short_lived(wait)?,
         }
 
         if encounter.is_unmarked(self.stores) {

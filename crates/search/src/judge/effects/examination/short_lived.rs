@@ -32,7 +32,28 @@ const EXPIRY: &str = ":expires";
 type Tables = BTreeSet<String>;
 
 impl Examination<'_, '_> {
-    /// `late` is the wait of the usual comparison, which has found nothing.
+    /// The user may accept the lasting differences of a finding, so it needs the others too.
+    pub(super) fn add_short_lived(
+        &mut self,
+        finding: &mut Finding,
+        late: Wait,
+    ) -> Result<(), Stop> {
+        let short_lived = match self.compare_short_lived(late) {
+            Err(Stop::NotJudged(_)) => {
+                self.check.gaps.insert(Gap::ShortLife);
+                None
+            }
+            result => result?,
+        };
+        let Some(Finding { differences, remains, .. }) = short_lived else { return Ok(()) };
+        let known = Tables::from_iter(finding.differences.iter().map(|it| it.table.clone()));
+        let is_new = |it: &Difference| !known.contains(&it.table);
+        finding.differences.extend(differences.into_iter().filter(is_new));
+        finding.remains.extend(remains.into_iter().filter(is_new));
+        Ok(())
+    }
+
+    /// `late` is the wait of the usual comparison.
     pub(super) fn compare_short_lived(&mut self, late: Wait) -> Result<Option<Finding>, Stop> {
         let mut tables = self.vanishing_tables(Wait::None, late, true)?;
         let mut finding = None;
